@@ -214,6 +214,8 @@ static void hear(struct locker *locker, const Clog__V1__LockResponse *response)
 		wish->granted = true;
 		wish->grant = response->grant;
 		wish->since_ns = response->since_ns;
+		wish->lock->log_end = response->log_end;
+		table_learn(&locker->exchange.client->table, wish->log, MAX(response->log_end, 1) - 1, 0);
 		confirm(locker, wish);
 	} else if (wish != NULL && response->event == EVENT(ENDED)) {
 		const int status = service_error_named(response->error, strlen(response->error))->code;

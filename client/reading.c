@@ -1,4 +1,4 @@
-/* reading: reads, from all servers in turn. */
+/* reading: reads, from all servers in turn. Those by key go to the leader, which any other member would ask. */
 #include "client/private.h"
 
 #include "proto/clog.pb-c.h"
@@ -21,22 +21,25 @@ struct reading {
 
 static void done(struct task *task, int status);
 
-#define KIND(method, feature, size)                                                                                    \
+#define KIND(method, feature, size, at_leader)                                                                         \
 	{                                                                                                              \
 		.exchange = {.path = (method), .older = (feature), .answer_size_max = (size), .ended = task_ended},    \
-		.reads = true, .done = done                                                                            \
+		.leader = (at_leader), .reads = true, .done = done                                                     \
 	}
 
 /* The oldest method that cannot mistake the read. */
 static const struct task_kind *kind_of(const struct service_read *read)
 {
 	static const struct task_kind kinds[] = {
-		KIND("/clog.v1.Clog/Read", NULL, CLIENT_ANSWER_SIZE_MAX),
-		KIND("/clog.v1.Clog/ReadFrom", CLIENT_ONE_LOG, CLIENT_ANSWER_SIZE_MAX),
-		KIND("/clog.v1.Clog/ReadCompacted", CLIENT_NO_COMPACTION, FRAMING_SIZE_MAX),
-		KIND("/log.v1.Log/ListKeys", CLIENT_NO_COMPACTION, FRAMING_SIZE_MAX)};
-	if (service_read_is_by_key(read->kind) || read->kept)
-		return &kinds[read->kind == SERVICE_KEYS ? 3 : 2];
+		KIND("/clog.v1.Clog/Read", NULL, CLIENT_ANSWER_SIZE_MAX, false),
+		KIND("/clog.v1.Clog/ReadFrom", CLIENT_ONE_LOG, CLIENT_ANSWER_SIZE_MAX, false),
+		KIND("/clog.v1.Clog/ReadCompacted", CLIENT_NO_COMPACTION, FRAMING_SIZE_MAX, false),
+		KIND("/clog.v1.Clog/ReadCompacted", CLIENT_NO_COMPACTION, FRAMING_SIZE_MAX, true),
+		KIND("/log.v1.Log/ListKeys", CLIENT_NO_COMPACTION, FRAMING_SIZE_MAX, true)};
+	if (service_read_is_by_key(read->kind))
+		return &kinds[read->kind == SERVICE_KEYS ? 4 : 3];
+	if (read->kept)
+		return &kinds[2];
 	return &kinds[read->log != SERVICE_DEFAULT_LOG || !service_read_is_basic(read->kind)];
 }
 
@@ -48,6 +51,7 @@ static size_t pack(const struct service_read *read, struct service_log *log, boo
 	request.position = read->kind == SERVICE_STREAM || read->kind == SERVICE_LOCATE ? read->position : 0;
 	request.time_ns = read->kind == SERVICE_SEEK ? read->time_ns : 0;
 	request.size = service_read_gives_bytes(read->kind) || read->kind == SERVICE_RANGE ? read->size : 0;
+	request.value_size = read->kind == SERVICE_KEY_STAT ? read->size : 0;
 	request.attributes = read->kind == SERVICE_RANGE;
 	request.kept = read->kept;
 	request.stale = stale;
@@ -72,6 +76,12 @@ static void begin(struct reading *reading, struct client *client, struct service
 	task_begin(&reading->task, client, kind_of(read));
 }
 
+static bool has_value(const struct service_read *read, const Clog__V1__ReadResponse *response)
+{
+	return read->kind == SERVICE_RECORD || read->kind == SERVICE_KEY ||
+	       (read->kind == SERVICE_KEY_STAT && response->has_value);
+}
+
 static bool matches(const struct service_read *read, const Clog__V1__ReadResponse *response)
 {
 	switch (read->kind) {
@@ -80,7 +90,7 @@ static bool matches(const struct service_read *read, const Clog__V1__ReadRespons
 	case SERVICE_KEY:
 	case SERVICE_KEY_STAT:
 		return response->absent || (response->offset < response->as_of &&
-		                            (read->kind != SERVICE_KEY || response->data.len == response->size));
+		                            (!has_value(read, response) || response->data.len == response->size));
 	case SERVICE_LOCATE:
 		return response->position <= read->position && read->position - response->position < response->size;
 	default:
@@ -133,7 +143,7 @@ static int take(struct reading *reading, uint64_t *reach)
 	                                       .time_ns = response->time_ns,
 	                                       .size = response->size,
 	                                       .crc32c = response->crc32c};
-	const bool with_value = read->kind == SERVICE_RECORD || read->kind == SERVICE_KEY;
+	const bool with_value = has_value(read, response);
 	service_record_show(&read->record,
 	                    (struct service_bytes){response->attributes.data, (uint32_t)response->attributes.len},
 	                    with_value);
@@ -142,8 +152,10 @@ static int take(struct reading *reading, uint64_t *reach)
 	if (service_read_is_by_key(read->kind) && response->absent)
 		return -ENOENT;
 	read->record_position = response->position;
-	read->data = response->data.data;
-	read->data_size = with_value ? read->record.size : (uint32_t)response->data.len;
+	if (with_value) {
+		read->data = response->data.len > 0 ? (const void *)response->data.data : "";
+		read->data_size = read->record.size;
+	}
 	return 0;
 }
 

@@ -154,9 +154,9 @@ static int begin_try(struct service_key_change *change)
 }
 
 /* Handles a lookup's result. A rename looks up its target first, but reports a conflict at its source first. */
-static int take_lookup(struct service_key_change *change, int status)
+static int take_lookup(struct service_key_change *change, const struct service_read *read)
 {
-	const struct service_read *read = &change->read;
+	const int status = read->status;
 	if (status != 0 && status != -ENOENT)
 		return status;
 	change->offset = status == 0 ? read->record.offset : SERVICE_VERSION_NONE;
@@ -182,20 +182,26 @@ static int take_lookup(struct service_key_change *change, int status)
 }
 
 /* Looks up the key, or a rename's target. The read must be fresh: the leader's condition ignores trims, so a stale read
- * could revive a trimmed value. A lagging member does not even know whether the log may be trimmed. */
+ * could revive a trimmed value. A lagging member does not even know whether the log may be trimmed. But after a fresh
+ * read has found the key, any read finds that value or a later one. */
 static int look_up(struct service_key_change *change)
 {
 	const bool needs_value = !change->at_target && judge_target(change) == 0 &&
 	                         (change->action == SERVICE_KEY_APPEND || change->action == SERVICE_KEY_RENAME);
+	const struct service_read **const place = change->at_target ? &change->to_known : &change->known;
+	const struct service_read *const known = *place;
+	*place = NULL;
+	if (known != NULL && (known->status != 0 || !needs_value || known->data != NULL))
+		return take_lookup(change, known);
 	change->read = (struct service_read){.kind = needs_value ? SERVICE_KEY : SERVICE_KEY_STAT,
 	                                     .log = change->log,
 	                                     .key = change->at_target ? change->to : change->key,
 	                                     .user = change->user,
-	                                     .fresh = true};
+	                                     .fresh = known == NULL};
 	const int rc = service_read(change->service, &change->read, looked_up, change);
 	if (rc != SERVICE_DONE)
 		return rc;
-	const int next = take_lookup(change, change->read.status);
+	const int next = take_lookup(change, &change->read);
 	service_read_end(change->service, &change->read);
 	return next;
 }
@@ -214,7 +220,7 @@ static bool go_on(struct service_key_change *change, int step)
 static void looked_up(struct service_read *read, void *arg)
 {
 	struct service_key_change *change = arg;
-	const int step = take_lookup(change, read->status);
+	const int step = take_lookup(change, read);
 	service_read_end(change->service, read);
 	if (go_on(change, step))
 		change->cb(change, change->arg);

@@ -80,6 +80,10 @@ struct service_key_change {
 	/* Tokens of locks on the key and on `to` (locks.h), or 0. If one is no longer held, the status is -ENOLCK. */
 	uint64_t lock, to_lock;
 	struct pool_user user; /* the principal that has asked */
+	/* Answers of fresh reads of the key and of `to`, which spare the first attempt its lookups; or NULL. They must
+	 * be from within the caller's operation. Only an absence that meets the condition of a real change may be
+	 * older, since no trim can undo it. The service clears each pointer that it has used. */
+	const struct service_read *known, *to_known;
 	bool is_trial; /* a dry run: nothing changes, and status 0 means that the change would be accepted now */
 	/* The answer. Status 0: the change is on disk at a quorum. -EEXIST: a key has another version, or exists
 	 * despite SERVICE_VERSION_NONE, or is gone although a version was named. -ENOENT: the key is missing, despite

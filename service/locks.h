@@ -75,6 +75,9 @@ struct service_lock {
 	uint64_t since_ns; /* when the lock was granted, since 1970; the caller passes it back with the grant */
 	/* Kept up to date by the service. */
 	enum service_lock_state state;
+	/* Once it is HELD: 1 + the log's next offset when the leader granted it, or 0 if an older version did not say.
+	 * A read that sees the records up to there is linearizable without `fresh`, and sees all of earlier holders. */
+	uint64_t log_end;
 	/* Why the lock is OVER. -EBUSY: a conflict, without `waits`. -ENOLCK: it was held, and is lost. -ECANCELED:
 	 * it is lost because an administrator broke it. -EHOSTUNREACH: no leader has answered in time, without `waits`.
 	 * -EPROTONOSUPPORT: the cluster is below SERVICE_LOCKS_LEVEL, or the server is too old. -EIDRM, -ESHUTDOWN,

@@ -42,8 +42,10 @@ enum service_read_kind {
 	/* Reads by key (keys.h). They also fail with -EMEDIUMTYPE (the log is not compacted) and -ENOBUFS (it has too
 	 * many keys), and with -EIO if any of its records is damaged. The first such read waits until the member has
 	 * indexed the log's keys. */
-	SERVICE_KEY = 7,      /* as RECORD, of the key's current value. The status is -ENOENT if it has none */
-	SERVICE_KEY_STAT = 8, /* as KEY, but gives only the record's offset, time_ns and size */
+	SERVICE_KEY = 7, /* as RECORD, of the key's current value. The status is -ENOENT if it has none */
+	/* As KEY, but gives only the record's offset, time_ns and size. With a `size`, it may give all that KEY does
+	 * for a value of at most so many bytes: `data` is not NULL then. */
+	SERVICE_KEY_STAT = 8,
 	/* The keys that begin with `prefix`, after `key`, or from the first if that is null, for service_keys_next:
 	 * about size bytes of them, and at least one if there is any. */
 	SERVICE_KEYS = 9,

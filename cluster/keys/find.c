@@ -34,14 +34,18 @@ static int take_value(struct find *find, int status)
 	struct service_read *const asked = find->asked, *const value = &find->value;
 	struct service_log log = {0};
 	uint32_t position = 0;
-	if (status == 0 && service_read_next(value, &position, &asked->record, &asked->data) &&
-	    asked->record.offset == value->offset) {
+	struct service_record record;
+	if (status == 0 && service_read_next(value, &position, &record, &asked->data) &&
+	    record.offset == value->offset) {
+		asked->record = record;
 		asked->data_size = asked->record.size;
 		asked->memory_size = value->memory_size;
 		return answer(find, 0);
 	}
 	service_read_end(&find->cluster->service, value);
 	asked->data = NULL;
+	if (asked->kind == SERVICE_KEY_STAT)
+		return answer(find, 0);
 	if (status != 0 && status != -ESTALE)
 		return answer(find, status);
 	/* Compaction or a trim has dropped the record that the index names. If the index is behind, ask it again. */
@@ -62,7 +66,7 @@ static int find_key(struct find *find, const struct index *index)
 	if (row == NULL)
 		return answer(find, -ENOENT);
 	asked->record = (struct service_record){.offset = row->offset, .time_ns = row->time_ns, .size = row->size};
-	if (asked->kind == SERVICE_KEY_STAT)
+	if (asked->kind == SERVICE_KEY_STAT && (asked->size == 0 || row->size > asked->size))
 		return answer(find, 0);
 	find->value = (struct service_read){.kind = SERVICE_RANGE, .log = asked->log, .offset = row->offset, .size = 1};
 	find->copy = index_copy(index, row);

@@ -8,6 +8,7 @@
 
 #include "base/state/state.h"
 
+#include <endian.h>
 #include <errno.h>
 
 struct lock_claim {
@@ -259,6 +260,14 @@ void lock_member_finish(struct cluster *cluster)
 
 /* ---- The leader's answers ---- */
 
+static uint64_t log_end_of(const struct lock_row *granted)
+{
+	uint64_t end = 0;
+	if (granted->key.size == sizeof end)
+		memcpy(&end, granted->key.data, sizeof end);
+	return le64toh(end);
+}
+
 static void apply_grant(struct cluster *cluster, struct lock_claim *claim, const struct lock_row *row)
 {
 	struct service_lock *caller = claim->caller;
@@ -279,6 +288,8 @@ static void apply_grant(struct cluster *cluster, struct lock_claim *claim, const
 	move(claim, LOCK_HAS);
 	if (caller == NULL)
 		return;
+	if (first)
+		caller->log_end = log_end_of(row);
 	caller->state = SERVICE_LOCK_HELD;
 	caller->grant = claim->row.grant;
 	caller->since_ns = claim->row.since_ns;

@@ -35,7 +35,7 @@ struct lock_row {
 	uint32_t log;
 	uint64_t id; /* of the claim at its member. After a broken connection, a new claim may have the same token */
 	uint64_t token, grant, since_ns;
-	struct service_bytes key; /* borrowed */
+	struct service_bytes key; /* borrowed. Of LOCK_GRANTED: service_lock.log_end in 8 bytes, or empty */
 	struct service_worker holder;
 	/* The holder's host name, or "". It travels as the key of an extra row, a LOCK_HOLDER with the id 0.
 	 * Version 0.5.0 ignores that row in a report, but would count it in a listing. */

@@ -1,5 +1,7 @@
 #include "cluster/locks/lock_table.h"
 
+#include <endian.h>
+
 #define SALT_FACTOR UINT64_C(0x9e3779b97f4a7c15)
 
 /* ---- States ---- */
@@ -181,11 +183,14 @@ uint64_t lock_table_salt(const struct cluster *cluster, uint64_t number)
 
 void lock_table_tell(const struct cluster *cluster, const struct lock_item *item, enum lock_kind kind)
 {
+	const struct catalog_row *const log = catalog_row(&cluster->logs.served, item->queue->log);
+	const uint64_t log_end = htole64(log != NULL ? log->log.next_offset + 1 : 0);
 	const struct lock_row row = {.kind = kind,
 	                             .id = item->id,
 	                             .token = item->token,
 	                             .grant = lock_table_salt(cluster, cluster->locks.floor.grant),
-	                             .since_ns = item->since_ns};
+	                             .since_ns = item->since_ns,
+	                             .key = {&log_end, kind == LOCK_GRANTED ? sizeof log_end : 0}};
 	assert(kind != LOCK_GRANTED || item->state == ITEM_HELD);
 	assert(kind != LOCK_REGRANTED || lock_item_holds(item));
 	assert(kind != LOCK_BUSY || !lock_item_holds(item));

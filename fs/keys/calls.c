@@ -31,8 +31,7 @@ void calls_report(struct fs *fs, uint32_t log, struct service_bytes key, uid_t u
 
 /* ---- Reads ---- */
 
-/* Translates a read's status for the caller. One without the right to read must not learn whether the key exists. */
-static int outcome(const struct fs *fs, const struct key_query *query, int status)
+int calls_outcome(const struct fs *fs, const struct key_query *query, int status)
 {
 	struct service_log log;
 	if (service_log(fs->service, query->read.log, &log) != 0 || status == -EIDRM)
@@ -50,7 +49,7 @@ static void end_query(struct fs *fs, struct key_query *query, int status, bool h
 	struct handle *const handle = query->handle;
 	fuse_req_t req = wait_take(&query->wait);
 	if (req != NULL)
-		query->answered(fs, req, query, query->reads ? outcome(fs, query, status) : 0);
+		query->answered(fs, req, query, query->reads ? calls_outcome(fs, query, status) : 0);
 	if (held)
 		service_read_end(fs->service, &query->read);
 	wait_end(&query->wait);
@@ -99,6 +98,7 @@ static void read_answered(struct service_read *read, void *arg)
 static void send_read(struct fs *fs, struct key_query *query)
 {
 	int rc = -ESHUTDOWN;
+	query->change_count = fs->keys->change_count;
 	query->read.user = access_requester(fs, query->wait.req);
 	if (query->reads && !fs->draining && query->wait.req != NULL)
 		rc = service_read(fs->service, &query->read, read_answered, query);
@@ -152,21 +152,27 @@ static void begin_query(struct fs *fs, fuse_req_t req, const struct key_query *q
 		go_on(fs, query);
 }
 
-static bool is_seen_by(const struct key_change *change, const struct key_query *query)
+static bool concerns(const struct key_change *change, uint32_t log, const struct service_bytes *key)
 {
-	const struct service_key_name *const name = &query->name;
-	return change->change.log == query->read.log &&
-	       (query->read.kind == SERVICE_KEYS ||
-	        (name->size == change->name.size && memcmp(name->key, change->name.key, name->size) == 0));
+	return change->change.log == log &&
+	       (key == NULL || (key->size == change->name.size && memcmp(key->data, change->name.key, key->size) == 0));
+}
+
+/* Returns the newest late change of the key that is under way, or NULL. Without a key: of any key in the log. */
+static struct key_change *last_late(const struct fs *fs, uint32_t log, const struct service_bytes *key)
+{
+	struct key_change *change = TAILQ_LAST(&fs->keys->changes, key_changes);
+	while (change != NULL && !(change->late && concerns(change, log, key)))
+		change = TAILQ_PREV(change, key_changes, link);
+	return change;
 }
 
 void calls_ask(struct fs *fs, fuse_req_t req, const struct key_query *question)
 {
+	const struct service_bytes key = keys_key(&question->name);
 	keys_begin_due(fs);
-	struct key_change *change = TAILQ_LAST(&fs->keys->changes, key_changes);
-	while (change != NULL && !(change->late && is_seen_by(change, question)))
-		change = TAILQ_PREV(change, key_changes, link);
-	begin_query(fs, req, question, true, change);
+	begin_query(fs, req, question, true,
+	            last_late(fs, question->read.log, question->read.kind == SERVICE_KEYS ? NULL : &key));
 }
 
 void calls_wait(struct fs *fs, fuse_req_t req, const struct key_query *question, struct key_change *change)
@@ -216,10 +222,32 @@ int calls_check_lock(struct fs *fs, uint32_t log, struct service_bytes key)
 	return rc;
 }
 
+static void note_ended(struct keys *keys, const struct service_key_change *change, struct service_bytes key, int status)
+{
+	keys->ended[keys->change_count++ % KEYS_OWN_COUNT] =
+		(struct key_ended){keys_hash(change->log, key), status == 0 ? change->offset : UINT64_MAX};
+}
+
+bool calls_changed(const struct fs *fs, uint32_t log, struct service_bytes key, uint64_t change_count, uint64_t as_of)
+{
+	const struct keys *const keys = fs->keys;
+	const uint64_t hash = keys_hash(log, key);
+	if (keys->change_count - change_count > KEYS_OWN_COUNT)
+		return true;
+	for (; change_count < keys->change_count; change_count++) {
+		const struct key_ended *const ended = &keys->ended[change_count % KEYS_OWN_COUNT];
+		if (ended->hash == hash && ended->version >= as_of)
+			return true;
+	}
+	return last_late(fs, log, &key) != NULL;
+}
+
 static void end_change(struct fs *fs, struct key_change *change, int status)
 {
 	TAILQ_REMOVE(&fs->keys->changes, change, link);
-	fs->keys->change_count++;
+	note_ended(fs->keys, &change->change, change->change.key, status);
+	if (change->change.action == SERVICE_KEY_RENAME)
+		note_ended(fs->keys, &change->change, change->change.to, status);
 	fs->submit_count--;
 	late_end(fs, &change->order);
 	if (status == 0 && !change->change.is_trial) {
@@ -236,6 +264,8 @@ static void end_change(struct fs *fs, struct key_change *change, int status)
 	if (change->handle != NULL)
 		handle_destroy(change->handle);
 	pools_set(fs, &change->charge, 0);
+	free(change->seen[0]);
+	free(change->seen[1]);
 	free(change);
 }
 
@@ -295,6 +325,8 @@ void calls_change(struct fs *fs, fuse_req_t req, struct key_change *change)
 {
 	change->change.key = keys_key(&change->name);
 	change->change.to = keys_key(&change->to);
+	change->change.known = change->seen[0] != NULL ? &change->seen[0]->read : NULL;
+	change->change.to_known = change->seen[1] != NULL ? &change->seen[1]->read : NULL;
 	change->change.patience = fs->patience.timeout_ms != 0 ? &fs->patience : NULL;
 	TAILQ_INIT(&change->waiting);
 	TAILQ_INSERT_TAIL(&fs->keys->changes, change, link);

@@ -145,6 +145,8 @@ void close_commit(struct fs *fs, fuse_req_t req, struct key_file *file, bool lat
 	                            change->change.value.size == 0;
 	if (only_truncates)
 		change->change.version = file->stamp.version;
+	if (service_key_judge(change->change.version, SERVICE_VERSION_NONE, 0) == 0)
+		change->seen[0] = key_file_absence(file);
 	change->late = late;
 	change->is_promised = is_promised;
 	change->answered = committed;

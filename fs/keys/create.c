@@ -70,6 +70,7 @@ static void make_empty(struct fs *fs, fuse_req_t req, struct key_file *file, boo
 	}
 	nodes_name(file->node, &change->name);
 	change->change.version = SERVICE_VERSION_NONE;
+	change->seen[0] = key_file_absence(file);
 	change->handle = &file->handle;
 	change->answered = exclusive ? made_exclusively : made_or_found;
 	calls_change(fs, req, change);
@@ -101,8 +102,8 @@ static void claimed(struct fs *fs, fuse_req_t req, struct handle *owner, int sta
 		reply_error(req, status == -EWOULDBLOCK ? -EEXIST : status);
 	else if (owner->kept->key.makes_empty)
 		make_empty(fs, req, file, true);
-	else
-		calls_ask(fs, req, &question);
+	else if (!lock_ask(fs, req, &question, true))
+		absence_checked(fs, req, &question, -ENOENT);
 }
 
 bool create_claim(struct fs *fs, fuse_req_t req, const struct key_node *node)
@@ -234,7 +235,8 @@ static void ask(struct fs *fs, fuse_req_t req, uint32_t log, const struct servic
                 int flags)
 {
 	struct key_query question = {.answered = created, .name = *name, .file = {.flags = flags}, .number = mode};
-	open_ask(fs, req, log, &question);
+	open_prepare(fs, req, log, &question);
+	sightings_ask(fs, req, &question);
 }
 
 /* Returns 0 if the caller may create the name with these flags, or else the error. */

@@ -73,6 +73,15 @@ struct buffer *key_file_content(struct key_file *file)
 }
 
 /* file->error is EINTR if a writer was killed. Report EIO instead, or a program would retry for ever. */
+struct sighting *key_file_absence(const struct key_file *file)
+{
+	struct service_log log;
+	if (file->log_end == 0 || file->stamp.version != SERVICE_VERSION_NONE ||
+	    service_log(file->handle.fs->service, file->node->state.log, &log) != 0 || !log.compact)
+		return NULL;
+	return sightings_of_absence(file->log_end - 1);
+}
+
 int key_file_error(const struct key_file *file)
 {
 	return file->error == -EINTR ? -EIO : file->error;
@@ -211,6 +220,7 @@ int key_file_resize(struct key_file *file, uint64_t size)
 
 void key_file_rename(struct key_file *file, uint64_t expected)
 {
+	file->log_end = 0;
 	/* A file whose key was never stored replaces the value under its new name, even with O_APPEND. */
 	const bool appends = key_file_appends(file) && file->stamp.version != SERVICE_VERSION_NONE;
 	file->expected = expected;

@@ -18,6 +18,7 @@
 struct key_change;
 struct key_node;
 struct opening;
+struct sighting;
 
 struct key_stamp {
 	uint64_t version; /* SERVICE_VERSION_NONE: there is no record */
@@ -61,6 +62,7 @@ struct key_file {
 	bool blind;                /* its opener could not read keys. This never changes */
 	uint32_t openings;         /* opens that are not released yet; /dev/stdout reopens a file */
 	struct key_stamp stamp;    /* the key's version at the open, or after the file's last commit */
+	uint64_t log_end;          /* 1 + the as_of of the file's last read of its key; 0: not known */
 	uint64_t expected;         /* the version that the key must have for the next commit */
 	uint64_t committed;        /* leading bytes that an appending commit skips as already stored */
 	struct key_change *commit; /* under way, or NULL */
@@ -112,6 +114,8 @@ static inline bool key_file_is_unlinked(const struct key_file *file)
 }
 
 struct buffer *key_file_content(struct key_file *file);
+/* If the file's last read found no key, returns a new sighting of that (sightings.h) for its commit; else NULL. */
+struct sighting *key_file_absence(const struct key_file *file);
 /* Returns the error that further writes to the file fail with, or 0. */
 int key_file_error(const struct key_file *file);
 

@@ -4,8 +4,9 @@
  * listed once, whatever else changes. Entries are numbered as they come: "." is 0, ".." is 1. To go back before the
  * page, the listing starts again and skips.
  *
- * Programs stat the entries while they list. Their lookups are answered from the page, or from the member's own state,
- * and ask the leader only once in TRUST_MS.
+ * Programs stat the entries while they list, or afterwards in the same order. Their lookups are answered from a
+ * *window* of keys: the page at first, and another one from the name on if that lies elsewhere, was changed through
+ * this mount, or if the leader's last answer is TRUST_MS old. So their round trips go by pages, and not by keys.
  *
  * glob(3) takes a listing that fails for an empty folder, and a server that reloads then drops its configuration. So
  * without a leader the mount lists the member's last known keys, and without any member the last listing's start. */
@@ -30,24 +31,32 @@ struct folder_state {
 };
 FORMAT(folder_state, 24, AT(first, 0) && AT(end, 8) && AT(last, 16) && AT(more, 20) && AT(told, 21));
 
+struct window {
+	struct buffer keys;         /* in the format of SERVICE_KEYS. If it is empty, the window is the folder's page */
+	struct pools_charge charge; /* their memory */
+	uint64_t as_of;
+	uint64_t change_count; /* keys.change_count when it was requested */
+	uint64_t until_ms;     /* when the leader must be asked again */
+	uint32_t found;        /* the position of the key that the last lookup found */
+	bool is_first;         /* no key comes before it */
+	bool is_last;
+};
+
 struct key_folder {
 	struct handle handle;
 	struct folder_state state;
-	struct buffer page;         /* the current page of keys, in the format of SERVICE_KEYS */
-	uint32_t found;             /* where in `page` the last lookup found its key */
+	struct buffer page; /* the current page of keys, in the format of SERVICE_KEYS */
+	struct window window;
 	pid_t process;              /* the process that is listing the folder */
-	uint64_t confirmed_ms;      /* when the leader was last asked */
-	uint64_t page_ms;           /* when the page was requested */
-	uint64_t change_count;      /* keys.change_count when the page was requested */
 	bool asking;                /* list_from is inside its call that reads a page */
 	bool has_page;              /* that page has arrived before the call returned */
 	struct pools_charge charge; /* the page's memory */
 	LIST_ENTRY(key_folder) link;
 };
 
-static bool next_key(const struct key_folder *folder, uint32_t *position, struct service_key *key)
+static bool next_key(const struct buffer *keys, uint32_t *position, struct service_key *key)
 {
-	const struct service_read page = {.data = folder->page.data, .data_size = (uint32_t)folder->page.size};
+	const struct service_read page = {.data = keys->data, .data_size = (uint32_t)keys->size};
 	return service_keys_next(&page, position, key);
 }
 
@@ -56,6 +65,7 @@ static bool next_key(const struct key_folder *folder, uint32_t *position, struct
 static void begin(struct fs *fs, struct key_folder *folder)
 {
 	folder->charge = (struct pools_charge){.uid = folder->handle.opener.uid, .kind = POOLS_KEY_BYTES};
+	folder->window.charge = folder->charge;
 	LIST_INSERT_HEAD(&fs->keys->folders, folder, link);
 }
 
@@ -64,6 +74,7 @@ static void finish(struct handle *handle)
 	struct key_folder *const folder = (struct key_folder *)handle;
 	LIST_REMOVE(folder, link);
 	nodes_empty(handle->fs, &folder->page, &folder->charge);
+	nodes_empty(handle->fs, &folder->window.keys, &folder->window.charge);
 }
 
 static int save(struct handle *handle)
@@ -100,40 +111,122 @@ void folder_keys_open(struct fs *fs, fuse_req_t req, uint64_t node, struct fuse_
 
 /* ---- Lookups ---- */
 
-static bool find_between(struct key_folder *folder, uint32_t position, uint32_t end, struct service_bytes name,
-                         struct key_stamp *stamp)
+static int compare(struct service_bytes one, struct service_bytes other)
 {
-	struct service_key key;
-	for (uint32_t at = position; at < end && next_key(folder, &position, &key); at = position) {
-		if (key.name.size != name.size || memcmp(key.name.data, name.data, name.size) != 0)
-			continue;
-		*stamp = (struct key_stamp){key.version, key.time_ns, key.size};
-		folder->found = at;
-		return key.version != SERVICE_VERSION_NONE;
-	}
-	return false;
+	const int order = memcmp(one.data, other.data, MIN(one.size, other.size));
+	return order != 0 ? order : (int)one.size - (int)other.size;
 }
 
-enum key_listing folder_keys_find(struct fs *fs, fuse_req_t req, uint32_t log, struct service_bytes key,
-                                  struct key_stamp *stamp)
+/* Returns whether the name lies within the window. If the key exists there, sets *stamp. */
+static bool find(struct key_folder *folder, struct service_bytes name, struct key_stamp *stamp)
 {
-	const uint64_t now_ms = uv_now(fs->poll.loop);
-	const pid_t process = caller_process(keys_pid(req));
+	struct window *const window = &folder->window;
+	const struct buffer *const keys = window->keys.size > 0 ? &window->keys : &folder->page;
+	struct service_key key;
+	uint32_t position = window->found;
+	position = next_key(keys, &position, &key) && compare(key.name, name) <= 0 ? window->found : 0;
+	/* Temporary files come last, and have no version. */
+	for (uint32_t at = position; next_key(keys, &position, &key) && key.version != SERVICE_VERSION_NONE;
+	     at = position) {
+		const int order = compare(key.name, name);
+		if (order > 0)
+			return at > 0 || window->is_first;
+		if (order == 0) {
+			*stamp = (struct key_stamp){key.version, key.time_ns, key.size};
+			window->found = at;
+			return true;
+		}
+	}
+	return window->is_last;
+}
+
+/* Notes that the window now has the keys of this answer. */
+static void open_window(struct key_folder *folder, const struct key_query *query, bool more)
+{
+	struct window *const window = &folder->window;
+	window->as_of = query->read.as_of;
+	window->change_count = query->change_count;
+	window->found = 0;
+	window->is_first = query->read.key.data == NULL;
+	window->is_last = !more;
+	if (query->accepts_stale) /* it has asked the leader, or there is none */
+		window->until_ms = uv_now(folder->handle.fs->poll.loop) + TRUST_MS;
+}
+
+/* Only the leader can say that a key is absent. */
+static void reply_stamp(struct fs *fs, fuse_req_t req, uint32_t log, const struct service_key_name *name,
+                        struct key_stamp stamp)
+{
+	if (stamp.version != SERVICE_VERSION_NONE)
+		names_reply_listed(fs, req, log, name, stamp);
+	else
+		names_ask(fs, req, log, name);
+}
+
+static void window_read(struct fs *fs, fuse_req_t req, struct key_query *query, int status)
+{
+	struct key_folder *const folder = (struct key_folder *)query->handle;
+	const struct service_read *const read = &query->read;
+	struct key_stamp stamp = {.version = SERVICE_VERSION_NONE};
+	if (status == 0 && read->data_size > 0 && settle_done(fs) &&
+	    nodes_fill(fs, &folder->window.keys, &folder->window.charge, read->data, read->data_size) == 0) {
+		open_window(folder, query, read->more);
+		find(folder, keys_key(&query->name), &stamp);
+	}
+	if (keys_is_outage(status))
+		reply_error(req, status);
+	else
+		reply_stamp(fs, req, read->log, &query->name, stamp);
+}
+
+/* Returns a key just before this one, in `room`, since a listing begins after a key. Null before the empty key. */
+static struct service_bytes key_before(struct service_bytes key, unsigned char room[SERVICE_KEY_NAME_MAX + 1])
+{
+	if (key.size == 0)
+		return (struct service_bytes){0};
+	memcpy(room, key.data, key.size);
+	if (room[key.size - 1]-- == 0)
+		return (struct service_bytes){room, key.size - 1};
+	room[key.size] = UINT8_MAX;
+	return (struct service_bytes){room, key.size + 1};
+}
+
+static void read_window(struct key_folder *folder, fuse_req_t req, uint32_t log, const struct service_key_name *name,
+                        bool fresh)
+{
+	unsigned char room[SERVICE_KEY_NAME_MAX + 1];
+	calls_ask(folder->handle.fs, req,
+	          &(struct key_query){.read = {.kind = SERVICE_KEYS,
+	                                       .log = log,
+	                                       .size = PAGE_SIZE_ASKED,
+	                                       .key = key_before(keys_key(name), room),
+	                                       .fresh = fresh},
+	                              .answered = window_read,
+	                              .handle = &folder->handle,
+	                              .name = *name,
+	                              .may_consume = true,
+	                              .accepts_stale = fresh});
+}
+
+bool folder_keys_look_up(struct fs *fs, fuse_req_t req, uint32_t log, const struct service_key_name *name)
+{
 	struct key_folder *folder = LIST_FIRST(&fs->keys->folders);
+	const pid_t process = folder != NULL ? caller_process(keys_pid(req)) : 0;
+	struct service_log known;
 	while (folder != NULL && (folder->process != process || node_log(&fs->keep, folder->handle.kept->node) != log))
 		folder = LIST_NEXT(folder, link);
-	if (folder == NULL || process == 0)
-		return KEY_UNLISTED;
-	if (now_ms - folder->confirmed_ms >= TRUST_MS) {
-		folder->confirmed_ms = now_ms;
-		return KEY_EXPIRED;
-	}
-	const bool current = now_ms - folder->page_ms < TRUST_MS && folder->change_count == fs->keys->change_count &&
-	                     TAILQ_EMPTY(&fs->keys->changes);
-	return current && (find_between(folder, folder->found, UINT32_MAX, key, stamp) ||
-	                   find_between(folder, 0, folder->found, key, stamp))
-	               ? KEY_FOUND
-	               : KEY_RECENT;
+	if (folder == NULL || process == 0 || service_log(fs->service, log, &known) != 0 || !known.compact)
+		return false;
+	const struct window *const window = &folder->window;
+	struct key_stamp stamp = {.version = SERVICE_VERSION_NONE};
+	const bool has_expired = uv_now(fs->poll.loop) >= window->until_ms;
+	if (!find(folder, keys_key(name), &stamp) ||
+	    (stamp.version != SERVICE_VERSION_NONE &&
+	     (has_expired || calls_changed(fs, log, keys_key(name), window->change_count, window->as_of))))
+		read_window(folder, req, log, name, has_expired);
+	else
+		reply_stamp(fs, req, log, name, stamp);
+	return true;
 }
 
 /* ---- Listing ---- */
@@ -172,7 +265,7 @@ static size_t list_page(struct key_folder *folder, fuse_req_t req, size_t room, 
 		if (!add_entry(fs, req, &used, room, number == 0 ? "." : "..", attr, number))
 			return used;
 	}
-	for (uint64_t number = folder->state.first; next_key(folder, &position, &key); number++) {
+	for (uint64_t number = folder->state.first; next_key(&folder->page, &position, &key); number++) {
 		if (number < from)
 			continue;
 		const struct stat attr = {.st_ino = names_ino(keys_hash(log, key.name), 0), .st_mode = S_IFREG};
@@ -214,8 +307,8 @@ static int store_page(struct key_folder *folder, const struct service_read *read
 		return rc;
 	state->more = more;
 	state->first = state->end = read->key.data != NULL ? state->end : DOTS;
-	folder->found = 0;
-	for (uint32_t at = 0, position = 0; next_key(folder, &position, &key); at = position) {
+	folder->window.keys.size = folder->window.found = 0;
+	for (uint32_t at = 0, position = 0; next_key(&folder->page, &position, &key); at = position) {
 		state->last = at;
 		state->end++;
 	}
@@ -249,6 +342,10 @@ static void page_read(struct fs *fs, fuse_req_t req, struct key_query *query, in
 	struct key_folder *const folder = (struct key_folder *)query->handle;
 	const int rc = store_answer(folder, query, status);
 	(void)fs;
+	if (rc == 0)
+		open_window(folder, query, folder->state.more);
+	if (status != 0) /* the page is from an earlier listing */
+		folder->window.until_ms = 0;
 	if (rc != 0)
 		reply_error(req, rc);
 	else if (folder->asking)
@@ -264,10 +361,7 @@ static void read_page(struct key_folder *folder, fuse_req_t req, size_t size, ui
 	struct service_key last = {0};
 	uint32_t position = folder->state.last;
 	if (!first)
-		next_key(folder, &position, &last);
-	folder->page_ms = uv_now(fs->poll.loop);
-	folder->confirmed_ms = first ? folder->page_ms : folder->confirmed_ms;
-	folder->change_count = fs->keys->change_count;
+		next_key(&folder->page, &position, &last);
 	calls_ask(fs, req,
 	          &(struct key_query){.read = {.kind = SERVICE_KEYS,
 	                                       .log = log,

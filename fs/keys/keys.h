@@ -11,6 +11,7 @@
  *     nodes.c        the table of nodes
  *     names.c        lookups and attributes
  *     visits.c       which node a lookup or an open gets (visits.h)
+ *     sightings.c    reuses a lookup's answer within its system call (sightings.h)
  *     folder.c       listings
  *     file.c         the state of an open file (file.h)
  *     open.c         opens

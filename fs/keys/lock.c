@@ -30,6 +30,7 @@ static int reload(struct fs *fs, struct key_file *file, const struct service_rea
 	if (rc != 0)
 		return rc;
 	file->stamp = names_stamp(read, 0);
+	file->log_end = read->as_of + 1;
 	file->handle.kept->key.is_outdated = false;
 	file->committed = key_file_appends(file) ? file->stamp.size : 0;
 	if (file->expected != SERVICE_VERSION_ANY)
@@ -50,6 +51,22 @@ static void value_read(struct fs *fs, fuse_req_t req, struct key_query *query, i
 	reply_error(req, rc);
 }
 
+bool lock_ask(struct fs *fs, fuse_req_t req, struct key_query *question, bool creation)
+{
+	const struct key_file *const file = (const struct key_file *)question->handle;
+	const uint64_t log_end = locks_log_end(question->handle, creation);
+	struct service_log log;
+	if (log_end != 0 && service_log(fs->service, question->read.log, &log) == 0) {
+		/* A writer's content may differ from its stamp even when it is clean: its changes were discarded. */
+		if (log_end == file->log_end && (creation || !key_file_writes(file)) &&
+		    !calls_changed(fs, log.id, keys_key(&question->name), fs->keys->change_count, 0))
+			return false;
+		question->read.fresh = log.next_offset < log_end - 1;
+	}
+	calls_ask(fs, req, question);
+	return true;
+}
+
 static void taken(struct fs *fs, fuse_req_t req, struct handle *owner, int status)
 {
 	struct key_file *const file = (struct key_file *)owner;
@@ -64,7 +81,10 @@ static void taken(struct fs *fs, fuse_req_t req, struct handle *owner, int statu
 	                             .number = (uint64_t)status,
 	                             .may_consume = names_may_consume(fs, owner->opener, log)};
 	nodes_name(file->node, &question.name);
-	calls_ask(fs, req, &question);
+	if (status == LOCKS_HAD_IT)
+		calls_ask(fs, req, &question);
+	else if (!lock_ask(fs, req, &question, false))
+		reply_error(req, 0);
 }
 
 /* Whether the file was created only to be locked, as by flock(1). In a drop folder it would become an empty record. */

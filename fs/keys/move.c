@@ -29,6 +29,9 @@ static void report(struct fs *fs, fuse_req_t req, const struct key_change *chang
 static void change_key(struct fs *fs, fuse_req_t req, struct key_change *change)
 {
 	if (names_may_consume(fs, access_caller(req), change->change.log)) {
+		change->seen[0] = sightings_take(fs, req, change->change.log, keys_key(&change->name));
+		if (change->change.action == SERVICE_KEY_RENAME)
+			change->seen[1] = sightings_take(fs, req, change->change.log, keys_key(&change->to));
 		calls_change(fs, req, change);
 		return;
 	}
@@ -271,11 +274,11 @@ void move_unlink(struct fs *fs, fuse_req_t req, uint32_t log, const struct servi
 		forget_written(fs, req, log, name);
 		reply_error(req, 0);
 	} else if (movers_hold_back(fs, req, MOVER_READ_KEY)) {
-		calls_ask(fs, req,
-		          &(struct key_query){.read = {.kind = SERVICE_KEY_STAT, .log = log, .fresh = true},
-		                              .answered = hold_back,
-		                              .name = *name,
-		                              .may_consume = names_may_consume(fs, access_caller(req), log)});
+		sightings_ask(fs, req,
+		              &(struct key_query){.read = {.kind = SERVICE_KEY_STAT, .log = log, .fresh = true},
+		                                  .answered = hold_back,
+		                                  .name = *name,
+		                                  .may_consume = names_may_consume(fs, access_caller(req), log)});
 	} else {
 		remove_key(fs, req, log, name);
 	}

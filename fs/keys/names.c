@@ -155,6 +155,7 @@ static void stat_read(struct fs *fs, fuse_req_t req, struct key_query *query, in
 		if (status == 0 || status == -ENOENT)
 			visits_follow(fs, node, &stamp);
 	}
+	sightings_note(fs, req, query, status);
 	visits_ask(fs, req, node); /* again, since its inode number may have changed during the read */
 	names_reply_attr(fs, req, node, names_file(node, req));
 }
@@ -162,18 +163,18 @@ static void stat_read(struct fs *fs, fuse_req_t req, struct key_query *query, in
 void names_stat(struct fs *fs, fuse_req_t req, struct key_node *node, struct key_file *file)
 {
 	const uint32_t log = node->state.log;
-	if (visits_ask(fs, req, node) || file != NULL || node->state.list == KEY_TEMPORARY ||
+	const bool follows_lookup = visits_ask(fs, req, node);
+	/* That lookup may have been another caller's, or for a path other than the bind mount that is opened now. */
+	if (!follows_lookup || keys_pid(req) == 0 || node->visits.bound)
+		sightings_discard(fs, req, log, (struct service_bytes){node->key, node->key_size});
+	if (follows_lookup || file != NULL || node->state.list == KEY_TEMPORARY ||
 	    node->state.condition != SERVICE_VERSION_ANY || node->state.blind) {
 		names_reply_attr(fs, req, node, file);
 		return;
 	}
-	struct key_query question = {.read = {.kind = SERVICE_KEY_STAT, .log = log, .fresh = true},
-	                             .answered = stat_read,
-	                             .node = node->state.id,
-	                             .may_consume = names_may_consume(fs, access_caller(req), log),
-	                             .accepts_stale = true};
+	struct key_query question = {.answered = stat_read, .node = node->state.id};
 	nodes_name(node, &question.name);
-	calls_ask(fs, req, &question);
+	sightings_seek(fs, req, log, &question);
 }
 
 /* ---- Lookups ---- */
@@ -238,29 +239,32 @@ static void reply_absent(struct fs *fs, fuse_req_t req, uint32_t log, const stru
 static void looked_up(struct fs *fs, fuse_req_t req, struct key_query *query, int status)
 {
 	const uint32_t log = query->read.log;
-	if (status == 0) {
-		const enum source source = query->read.fresh ? FROM_LEADER : FROM_MEMORY;
+	sightings_note(fs, req, query, status);
+	if (status == 0)
 		reply_version(fs, req, log, &query->name, names_stamp(&query->read, 0),
-		              query->number != KEY_UNLISTED ? FROM_LISTING : source);
-	} else if (query->number == KEY_RECENT) {
-		calls_ask(fs, req,
-		          &(struct key_query){.read = {.kind = SERVICE_KEY_STAT, .log = log, .fresh = true},
-		                              .answered = looked_up,
-		                              .name = query->name,
-		                              .may_consume = query->may_consume,
-		                              .accepts_stale = true});
-	} else if (status == -ENOENT || keys_is_blind(status)) {
+		              query->read.fresh ? FROM_LEADER : FROM_MEMORY);
+	else if (status == -ENOENT || keys_is_blind(status))
 		reply_absent(fs, req, log, &query->name, status != -ENOENT);
-	} else {
+	else
 		reply_error(req, status);
-	}
+}
+
+void names_ask(struct fs *fs, fuse_req_t req, uint32_t log, const struct service_key_name *name)
+{
+	sightings_seek(fs, req, log, &(struct key_query){.answered = looked_up, .name = *name});
+}
+
+void names_reply_listed(struct fs *fs, fuse_req_t req, uint32_t log, const struct service_key_name *name,
+                        struct key_stamp stamp)
+{
+	reply_version(fs, req, log, name, stamp, FROM_LISTING);
 }
 
 void names_lookup(struct fs *fs, fuse_req_t req, uint32_t log, const struct service_key_name *name)
 {
 	struct key_node *const temporary = temporary_find(fs, req, log, name);
 	const bool may_consume = names_may_consume(fs, access_caller(req), log);
-	struct key_stamp stamp;
+	sightings_discard(fs, req, log, keys_key(name));
 	if (temporary != NULL) {
 		reply_node(fs, req, temporary, NULL);
 		return;
@@ -270,23 +274,12 @@ void names_lookup(struct fs *fs, fuse_req_t req, uint32_t log, const struct serv
 		reply_absent(fs, req, log, name, name->version != SERVICE_VERSION_ANY);
 		return;
 	}
-	/* The kernel makes retries wait for each other's lookups, so answer from memory. The open asks the leader. */
+	/* The kernel makes retries wait for each other's lookups, so answer from memory. An open that reads the
+	 * value asks the leader. */
 	const struct key_node *const retried = may_consume ? visits_retried(fs, req, log, keys_key(name)) : NULL;
-	if (retried != NULL && retried->state.stamp.version != SERVICE_VERSION_NONE) {
-		reply_version(fs, req, log, name, retried->state.stamp, FROM_MEMORY);
-		return;
-	}
-	const enum key_listing listing = may_consume ? folder_keys_find(fs, req, log, keys_key(name), &stamp)
-	                                             : KEY_UNLISTED;
-	if (listing == KEY_FOUND)
-		reply_version(fs, req, log, name, stamp, FROM_LISTING);
-	else
-		calls_ask(fs, req,
-		          &(struct key_query){
-				  .read = {.kind = SERVICE_KEY_STAT, .log = log, .fresh = listing != KEY_RECENT},
-				  .answered = looked_up,
-				  .name = *name,
-				  .number = listing,
-				  .may_consume = may_consume,
-				  .accepts_stale = listing != KEY_RECENT});
+	if (retried != NULL && retried->state.stamp.version != SERVICE_VERSION_NONE)
+		reply_version(fs, req, log, name, retried->state.stamp,
+		              retried->visits.confirmed ? FROM_LEADER : FROM_MEMORY);
+	else if (!may_consume || !folder_keys_look_up(fs, req, log, name))
+		names_ask(fs, req, log, name);
 }

@@ -266,6 +266,7 @@ void keys_table_destroy(struct fs *fs)
 {
 	keys_table_clear(fs);
 	visits_destroy(fs);
+	sightings_finish(&fs->keys->sightings);
 	for (size_t i = 0; i < KEYS_LAST_PAGES; i++)
 		buffer_finish(&fs->keys->last_pages[i].keys);
 	free(fs->keys);

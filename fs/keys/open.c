@@ -1,8 +1,8 @@
 /* open: opens keys and temporary files.
  *
- * Every open but one that truncates an existing key reads the key, after asking the leader. That gives the value, shows
- * whether the caller can read keys, and fails early where a condition does not hold or no majority can be reached: few
- * programs look at what close(2) returns. */
+ * Every open but one that truncates an existing key reads the key, with the leader's confirmation (sightings.h). That
+ * gives the value, shows whether the caller can read keys, and fails early where a condition does not hold or no
+ * majority can be reached: few programs look at what close(2) returns. */
 #include "fs/keys/private.h"
 
 #include <errno.h>
@@ -40,6 +40,7 @@ struct key_file *open_begin(struct fs *fs, fuse_req_t req, const struct opening 
 		return NULL;
 	}
 	key_file_open(file, opening);
+	file->log_end = opening->log_end;
 	writers_open(&file->writers, keys_pid(req), key_file_writes(file));
 	if (key_file_shares(file) && truncates) {
 		node->content.size = 0;
@@ -81,6 +82,7 @@ struct opening open_of(const struct key_query *query, int status, bool creates)
 	return (struct opening){.flags = query->file.flags,
 	                        .stamp = names_stamp(&query->read, status),
 	                        .value = query->read.data,
+	                        .log_end = status == 0 || status == -ENOENT ? query->read.as_of + 1 : 0,
 	                        .expected = query->name.version,
 	                        .creates = creates,
 	                        .blind = keys_is_blind(status)};
@@ -96,14 +98,13 @@ int open_check_writer(struct fs *fs, fuse_req_t req, uint32_t log, const struct 
 	return rc;
 }
 
-void open_ask(struct fs *fs, fuse_req_t req, uint32_t log, struct key_query *question)
+void open_prepare(struct fs *fs, fuse_req_t req, uint32_t log, struct key_query *question)
 {
 	const int flags = question->file.flags;
 	question->read = (struct service_read){
 		.kind = flags & O_TRUNC ? SERVICE_KEY_STAT : SERVICE_KEY, .log = log, .fresh = true};
 	question->may_consume = names_may_consume(fs, access_caller(req), log);
 	question->accepts_stale = fs->stale_keys && !open_writes(flags) && !(flags & O_CREAT);
-	calls_ask(fs, req, question);
 }
 
 /* ---- Opening a node ---- */
@@ -195,6 +196,7 @@ void open_key(struct fs *fs, fuse_req_t req, uint64_t id, struct fuse_file_info 
 	const bool replaces = (info->flags & O_TRUNC) && node->visits.confirmed && LIST_EMPTY(&node->files) &&
 	                      node->state.stamp.version != SERVICE_VERSION_NONE &&
 	                      question.name.version == SERVICE_VERSION_ANY;
+	open_prepare(fs, req, node->state.log, &question);
 	if (rc != 0)
 		refuse(fs, req, node, rc);
 	else if (draft != NULL)
@@ -207,5 +209,5 @@ void open_key(struct fs *fs, fuse_req_t req, uint64_t id, struct fuse_file_info 
 		                        .expected = SERVICE_VERSION_ANY,
 		                        .blind = !replaces && node->state.blind});
 	else
-		open_ask(fs, req, node->state.log, &question);
+		sightings_ask(fs, req, &question);
 }

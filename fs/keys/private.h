@@ -4,6 +4,7 @@
 
 #include "fs/keys/file.h"
 #include "fs/keys/keys.h"
+#include "fs/keys/sightings.h"
 #include "fs/keys/visits.h"
 #include "fs/locks/locks.h"
 #include "service/keys.h"
@@ -89,16 +90,21 @@ struct keys {
 		bool more;
 	} last_pages[KEYS_LAST_PAGES]; /* the first page of each log's last listing, indexed by log id */
 	struct visits *visits;
+	struct sightings sightings;
 	struct wait_queue turns;                     /* opens that are to be retried (turns.c), oldest first */
 	TAILQ_HEAD(key_files, key_file) overdue;     /* closed files whose commit awaits a retry, oldest first */
 	TAILQ_HEAD(key_changes, key_change) changes; /* sent and not yet answered, oldest first */
-	uint64_t change_count;                       /* changes that have ended so far */
+	uint64_t change_count;                       /* keys whose changes have ended so far */
 	struct key_caller callers[KEYS_CALLERS];     /* indexed by pid */
 	struct key_own {
 		uint64_t end; /* the record's offset plus one; 0: unused */
 		uint32_t log;
 		bool late;
 	} own[KEYS_OWN_COUNT]; /* the records that this mount has recently written, indexed by offset */
+	struct key_ended {
+		uint64_t hash;    /* of the key */
+		uint64_t version; /* UINT64_MAX after a failure, which may reveal another writer's change */
+	} ended[KEYS_OWN_COUNT];  /* the latest changes, indexed by change_count */
 };
 
 static inline struct service_bytes keys_key(const struct service_key_name *name)
@@ -156,6 +162,7 @@ struct key_query {
 	bool may_consume;   /* the caller has the right to read keys */
 	bool copies;        /* copy the current kernel request, so that answered() can replay it */
 	bool accepts_stale; /* without a leader, use the last known state, and clear read.fresh */
+	uint64_t change_count; /* for answered(): keys.change_count when the read was sent */
 	/* Private. */
 	bool reads;    /* false: it only waits for a change */
 	bool repeated; /* this is the second try, with read.fresh inverted */
@@ -170,6 +177,7 @@ struct key_change {
 	void (*answered)(struct fs *fs, fuse_req_t req, struct key_change *change, int status);
 	struct handle *handle; /* an open file that this holds a reference to, or NULL */
 	struct service_key_name name, to;
+	struct sighting *seen[2];   /* of `name` and `to`, or NULL; freed with the change */
 	uint64_t node;              /* the id of the changed node, for answered() */
 	uint64_t replaced;          /* the id of the temporary file that a rename replaces, or 0 */
 	bool late;                  /* its system call has already returned, so reads on this mount wait for it */
@@ -200,6 +208,11 @@ static inline bool keys_may_pass(int status)
 
 /* Starts the read in `question`, which it copies. answered() is called now or later, unless the requester dies. */
 void calls_ask(struct fs *fs, fuse_req_t req, const struct key_query *question);
+/* Translates a read's status for answered(). A caller without the right to read must not learn if the key exists. */
+int calls_outcome(const struct fs *fs, const struct key_query *query, int status);
+/* Whether this mount may have changed the key after an answer with that as_of, which has all changes before
+ * `change_count`. A change that is still under way counts if its system call has returned. */
+bool calls_changed(const struct fs *fs, uint32_t log, struct service_bytes key, uint64_t change_count, uint64_t as_of);
 /* Like calls_ask, but reads nothing: calls answered() once `change` has ended, or at once if that is NULL. */
 void calls_wait(struct fs *fs, fuse_req_t req, const struct key_query *question, struct key_change *change);
 /* Allocates a change with a copy of the value, to fill in and pass to calls_change. NULL: no memory. */
@@ -234,6 +247,10 @@ uint64_t names_ino(uint64_t hash, uint32_t generation);
  * kernel has processed the new attributes. So each file that is open for writing remembers the last two. */
 void names_note_ino(const struct key_node *node);
 void names_lookup(struct fs *fs, fuse_req_t req, uint32_t log, const struct service_key_name *name);
+/* The two ways to finish that lookup: ask the leader, or answer with a version from a listing. */
+void names_ask(struct fs *fs, fuse_req_t req, uint32_t log, const struct service_key_name *name);
+void names_reply_listed(struct fs *fs, fuse_req_t req, uint32_t log, const struct service_key_name *name,
+                        struct key_stamp stamp);
 /* Gives the attributes of a node, as seen through an open file, which may be NULL. */
 void names_attr(const struct fs *fs, const struct key_node *node, struct key_file *file, struct stat *attr);
 /* Like names_attr, but with the owner that this caller is to see (tree_own). */
@@ -249,14 +266,8 @@ void names_stat(struct fs *fs, fuse_req_t req, struct key_node *node, struct key
 void folder_keys_open(struct fs *fs, fuse_req_t req, uint64_t node, struct fuse_file_info *info);
 void folder_keys_read(struct fs *fs, fuse_req_t req, uint64_t node, size_t size, off_t position,
                       const struct fuse_file_info *info);
-enum key_listing {
-	KEY_UNLISTED, /* the caller is not listing the folder */
-	KEY_EXPIRED,  /* the caller is listing, but this lookup must ask the leader again */
-	KEY_RECENT,   /* the leader was asked a moment ago, so the member's own state will do */
-	KEY_FOUND,    /* like KEY_RECENT, and the listing has the key: *stamp is set */
-};
-enum key_listing folder_keys_find(struct fs *fs, fuse_req_t req, uint32_t log, struct service_bytes key,
-                                  struct key_stamp *stamp);
+/* If the caller is listing the folder, takes its lookup over and returns true. It must have the right to read. */
+bool folder_keys_look_up(struct fs *fs, fuse_req_t req, uint32_t log, const struct service_key_name *name);
 
 /* ---- open.c ---- */
 
@@ -266,6 +277,7 @@ struct opening {
 	int flags;
 	struct key_stamp stamp;
 	const void *value; /* stamp.size bytes */
+	uint64_t log_end;  /* as in struct key_file */
 	uint64_t expected;
 	bool creates; /* the request is a create, not an open */
 	bool blind;   /* the opener cannot read keys */
@@ -275,8 +287,8 @@ bool open_writes(int flags);
 void open_key(struct fs *fs, fuse_req_t req, uint64_t id, struct fuse_file_info *info);
 /* Returns 0, or an error if the caller could not commit the key: /proc hides it, or the key's lock was lost. */
 int open_check_writer(struct fs *fs, fuse_req_t req, uint32_t log, const struct service_key_name *name);
-/* Reads as much of the key as an open with question->file.flags needs, and then calls question->answered. */
-void open_ask(struct fs *fs, fuse_req_t req, uint32_t log, struct key_query *question);
+/* Makes the question read as much of the key as an open with question->file.flags needs. */
+void open_prepare(struct fs *fs, fuse_req_t req, uint32_t log, struct key_query *question);
 struct opening open_of(const struct key_query *query, int status, bool creates);
 /* Returns 0 if the result of the key's read allows the open, or else the error. */
 int open_check(const struct key_query *query, const struct opening *opening, int status);
@@ -309,6 +321,9 @@ void write_touch(struct fs *fs, fuse_req_t req, struct key_node *node, struct ke
 /* ---- lock.c ---- */
 
 void lock_key(struct fs *fs, fuse_req_t req, const struct fuse_file_info *info, int operation);
+/* Like calls_ask for the key of the open file question->handle, which has just got its flock(2) or O_EXCL lock. The
+ * grant usually spares the question to the leader. Returns false, and does nothing, if the file's stamp is current. */
+bool lock_ask(struct fs *fs, fuse_req_t req, struct key_query *question, bool creation);
 
 /* ---- close.c ---- */
 

@@ -73,7 +73,8 @@ void write_truncate(struct fs *fs, fuse_req_t req, struct key_node *node, struct
 		.answered = truncate_value, .node = node->state.id, .number = size, .file = {.flags = O_WRONLY}};
 	if (file == NULL && node->state.list != KEY_TEMPORARY) {
 		nodes_name(node, &question.name);
-		open_ask(fs, req, node->state.log, &question);
+		open_prepare(fs, req, node->state.log, &question);
+		calls_ask(fs, req, &question);
 		return;
 	}
 	const int rc = file != NULL ? key_file_resize(file, size)

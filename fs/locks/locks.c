@@ -143,6 +143,12 @@ bool locks_is_owner(const struct handle *owner)
 	return flock_table_owned(owner->fs, 0, handle_number(owner), false) != NULL;
 }
 
+uint64_t locks_log_end(const struct handle *owner, bool creation)
+{
+	const struct lock *const lock = flock_table_owned(owner->fs, 0, handle_number(owner), creation);
+	return lock != NULL ? lock->claim.log_end : 0;
+}
+
 bool locks_is_user(const struct handle *owner)
 {
 	const struct lock *lock = flock_table_next(owner->fs, 0, handle_number(owner), NULL);

@@ -58,6 +58,8 @@ void locks_end_creation(struct handle *owner);
 void locks_note_released(struct handle *owner);
 /* Whether the open file has got a flock(2) lock, even if the cluster has since taken it back. */
 bool locks_is_owner(const struct handle *owner);
+/* Returns service_lock.log_end of the open file's flock(2) or O_EXCL lock; 0 if the cluster has not granted one. */
+uint64_t locks_log_end(const struct handle *owner, bool creation);
 /* Whether the open file has a flock(2) lock, or waits for one. */
 bool locks_is_user(const struct handle *owner);
 /* Gives the fencing token for a change of the key, or 0 if this mount holds no cluster-wide flock(2) lock on it.

@@ -105,6 +105,7 @@ static void on_change(struct service_lock *lock, void *arg)
 	response.token = lock->token;
 	response.grant = lock->grant;
 	response.since_ns = lock->since_ns;
+	response.log_end = lock->log_end;
 	if (lock->state == SERVICE_LOCK_HELD)
 		reply(claim->call, &response);
 	else if (lock->state == SERVICE_LOCK_OVER)

@@ -70,7 +70,7 @@ static void give(struct call *call)
 	const struct read *own = call->state;
 	const struct service_read *read = &own->read;
 	struct service_record record = read->record;
-	if (read->kind == SERVICE_KEY_STAT)
+	if (read->kind == SERVICE_KEY_STAT && read->data == NULL)
 		record = (struct service_record){
 			.offset = record.offset, .time_ns = record.time_ns, .size = record.size};
 	Clog__V1__ReadResponse response = CLOG__V1__READ_RESPONSE__INIT;
@@ -78,7 +78,8 @@ static void give(struct call *call)
 		range_reply(call, read, own->attributes);
 		return;
 	}
-	const bool with_value = read->kind == SERVICE_RECORD || read->kind == SERVICE_KEY;
+	response.has_value = read->kind == SERVICE_KEY_STAT && read->data != NULL;
+	const bool with_value = read->kind == SERVICE_RECORD || read->kind == SERVICE_KEY || response.has_value;
 	response.as_of = service_read_is_by_key(read->kind) ? read->as_of : 0;
 	response.absent = read->status == -ENOENT;
 	if (!service_read_gives_bytes(read->kind) && !response.absent) {
@@ -200,7 +201,7 @@ static bool message(struct call *call, const void *data, size_t size)
 		read->read.kind = (enum service_read_kind)request->kind;
 		read->read.offset = request->offset;
 		read->read.position = request->position;
-		read->read.size = request->size;
+		read->read.size = request->kind == SERVICE_KEY_STAT ? request->value_size : request->size;
 		read->read.time_ns = request->time_ns;
 		read->read.fresh = !service_read_is_by_key(request->kind) || !request->stale;
 		read->read.kept = request->kept && (request->kind == SERVICE_RANGE || request->kind == SERVICE_SEEK);
