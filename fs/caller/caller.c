@@ -37,8 +37,8 @@ struct exit_info {
 
 bool caller_is_hidden(pid_t caller)
 {
-	char text[2];
-	const bool hidden = caller != 0 && process_read(caller, "comm", text, sizeof text) == 0;
+	char name[CALLER_NAME_SIZE];
+	const bool hidden = caller != 0 && !process_name(caller, name);
 	if (hidden && caller_is_running(caller))
 		caveats_note_hidden();
 	return hidden;
@@ -77,13 +77,13 @@ bool caller_is_dying(pid_t caller)
 {
 	struct process_status status;
 	/* The kernel turns every fatal signal into a SIGKILL for each thread. */
-	return process_status(caller, &status) && (status.pending & PROCESS_SIGNAL(SIGKILL)) != 0;
+	return process_status_now(caller, &status) && (status.pending & PROCESS_SIGNAL(SIGKILL)) != 0;
 }
 
 uint64_t caller_sleeps(pid_t caller)
 {
 	struct process_status status;
-	const bool rests = process_status(caller, &status) ? status.rests : !caller_is_running(caller);
+	const bool rests = process_status_now(caller, &status) ? status.rests : !caller_is_running(caller);
 	return rests ? CALLER_AT_REST : status.sleeps;
 }
 

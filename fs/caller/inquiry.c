@@ -87,9 +87,17 @@ static void report(struct fs *fs, pid_t caller, uid_t user, const char *reason)
 		              OBSERVE_NUMBER("uid", user), OBSERVE_TEXT("reason", reason));
 }
 
+static void serve_held(struct fs *fs, const struct fuse_buf *request)
+{
+	const struct fuse_in_header *const head = request->mem;
+	process_hold((pid_t)head->pid, head->unique);
+	raw_serve(fs, request);
+	process_release();
+}
+
 static void serve(struct inquiry *inquiry)
 {
-	wait_replay(&inquiry->wait, NULL, raw_serve);
+	wait_replay(&inquiry->wait, NULL, serve_held);
 	free(inquiry);
 }
 
@@ -221,8 +229,10 @@ void inquiry_serve(struct fs *fs, const struct fuse_buf *request)
 	struct probe_question question;
 	if (auth_names_matter(fs->auth) && await_name(fs, head, user_of(fs, head)))
 		return;
+	process_hold((pid_t)head->pid, head->unique);
 	if (!asks(fs, head, &question) || !await_facts(fs, head, head->uid, &question))
 		raw_serve(fs, request);
+	process_release();
 }
 
 void inquiry_renew(struct fs *fs, pid_t caller, uid_t user)

@@ -33,23 +33,24 @@ size_t process_read(pid_t pid, const char *name, char *text, size_t size)
 /* Gives the number in a line with that label, and leaves it alone at any other line. */
 static bool take_number(const char *line, const char *label, int base, uint64_t *value)
 {
-	const bool found = strncmp(line, label, strlen(label)) == 0;
+	const bool found = line[0] == label[0] && strncmp(line, label, strlen(label)) == 0;
 	if (found)
 		*value = strtoull(line + strlen(label), NULL, base);
 	return found;
 }
 
 /* The file has no bound on its size: it lists the process's groups. */
-bool process_status(pid_t caller, struct process_status *status)
+bool process_status_now(pid_t caller, struct process_status *status)
 {
-	char path[PATH_SIZE], piece[256];
+	char path[PATH_SIZE], piece[256], buffer[4096];
 	uint64_t process = 0, parent = 0, threads = 0, size;
 	bool complete = false;
 	*status = (struct process_status){0};
 	FILE *const file = fopen(path_of(caller, "status", path), "re");
 	if (file == NULL)
 		return false;
-	while (fgets(piece, sizeof piece, file) != NULL) {
+	setbuffer(file, buffer, sizeof buffer);
+	for (bool is_last = false; !is_last && fgets(piece, sizeof piece, file) != NULL;) {
 		take_number(piece, "Tgid:", 10, &process);
 		take_number(piece, "PPid:", 10, &parent);
 		status->has_memory |= take_number(piece, "VmSize:", 10, &size);
@@ -58,7 +59,7 @@ bool process_status(pid_t caller, struct process_status *status)
 		take_number(piece, "ShdPnd:", 16, &status->shared_pending);
 		take_number(piece, "SigIgn:", 16, &status->ignored);
 		complete |= take_number(piece, "SigCgt:", 16, &status->caught);
-		take_number(piece, "voluntary_ctxt_switches:", 10, &status->sleeps);
+		is_last = take_number(piece, "voluntary_ctxt_switches:", 10, &status->sleeps);
 		if (strncmp(piece, "State:\t", strlen("State:\t")) == 0)
 			status->rests = strchr("SZX", piece[strlen("State:\t")]) != NULL;
 	}
@@ -67,6 +68,52 @@ bool process_status(pid_t caller, struct process_status *status)
 	status->parent = (pid_t)parent;
 	status->threads = (uint32_t)threads;
 	return complete;
+}
+
+/* ---- The caller at hand ---- */
+
+static _Thread_local struct held {
+	pid_t caller;
+	uint64_t request;
+	bool is_served, has_status;
+	struct process_status status;
+	char name[CALLER_NAME_SIZE]; /* empty: not read yet */
+} held;
+
+void process_hold(pid_t caller, uint64_t request)
+{
+	if (held.caller != caller || held.request != request)
+		held = (struct held){.caller = caller, .request = request};
+	held.is_served = true;
+}
+
+void process_release(void)
+{
+	held.is_served = false;
+}
+
+bool process_status(pid_t caller, struct process_status *status)
+{
+	if (!held.is_served || held.caller != caller)
+		return process_status_now(caller, status);
+	held.has_status = held.has_status || process_status_now(caller, &held.status);
+	*status = held.status;
+	return held.has_status;
+}
+
+bool process_name(pid_t caller, char name[static CALLER_NAME_SIZE])
+{
+	const bool is_held = held.is_served && held.caller == caller;
+	if (is_held && held.name[0] != '\0') {
+		memcpy(name, held.name, sizeof held.name);
+		return true;
+	}
+	const size_t size = process_read(caller, "comm", name, CALLER_NAME_SIZE);
+	if (size > 0)
+		name[size - 1] = '\0'; /* a newline */
+	if (is_held)
+		memcpy(held.name, name, sizeof held.name);
+	return size > 0;
 }
 
 /* ---- Facts ---- */
@@ -83,13 +130,6 @@ static struct process_facts *place_of(pid_t caller)
 		oldest = facts->learnt_ms < oldest->learnt_ms ? facts : oldest;
 	}
 	return oldest;
-}
-
-void process_name(pid_t caller, char name[static CALLER_NAME_SIZE])
-{
-	const size_t size = process_read(caller, "comm", name, CALLER_NAME_SIZE);
-	if (size > 0)
-		name[size - 1] = '\0'; /* a newline */
 }
 
 struct process_facts process_no_facts(pid_t caller)
@@ -175,6 +215,6 @@ bool process_may_have_exited(pid_t caller)
 	                          PROCESS_SIGNAL(SIGWINCH);
 	struct process_status status;
 	/* A fatal signal that was sent to the process stays pending. */
-	return process_facts(caller)->exit_status == SIGKILL && process_status(caller, &status) &&
+	return process_facts(caller)->exit_status == SIGKILL && process_status_now(caller, &status) &&
 	       (status.shared_pending & ~harmless) == 0;
 }

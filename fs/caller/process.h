@@ -21,10 +21,16 @@ struct process_status {
 	uint64_t caught;
 };
 
+/* Names the request that is being served. Its caller waits and can neither exec nor exit, so process_status and
+ * process_name read its files only once for that request. That lasts until process_release. */
+void process_hold(pid_t caller, uint64_t request);
+void process_release(void);
 /* False if there is no such thread, or /proc hides it. */
 bool process_status(pid_t caller, struct process_status *status);
-/* Reads a thread's name (comm), which is that of its executable unless the thread has changed it. */
-void process_name(pid_t caller, char name[static CALLER_NAME_SIZE]);
+/* The same, but always read anew: for the sleeps and pending signals, which change while a caller waits. */
+bool process_status_now(pid_t caller, struct process_status *status);
+/* Reads a thread's name (comm), which is that of its executable unless the thread has changed it. False as above. */
+bool process_name(pid_t caller, char name[static CALLER_NAME_SIZE]);
 /* Reads the start of /proc/PID/NAME and appends a NUL. Returns the bytes read, or 0 if there is no such file. The event
  * loop may read only status, comm, limits and children, since other files can block. */
 size_t process_read(pid_t pid, const char *name, char *text, size_t size);
