@@ -82,7 +82,9 @@ static bool next_of_entry(struct watched_log *log, const struct service_log *now
 		folder_task(log, now, ".", TOUCHER_MODIFY, task);
 		return true;
 	}
-	return other_task(log, now, entry, keys_next_node(fs, log->id, key, log->changes.touched), task);
+	/* Later nodes have missed nothing, and busy writers make them as fast as they could be touched. */
+	const uint64_t node = keys_next_earlier_node(fs, log->id, key, log->changes.touched, version);
+	return other_task(log, now, entry, node, task);
 }
 
 bool key_events_next(struct watched_log *log, const struct service_log *now, struct touch *task)

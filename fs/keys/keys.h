@@ -60,6 +60,9 @@ uint64_t keys_next_node(const struct fs *fs, uint32_t log, struct service_bytes 
 /* Like keys_next_node, but only among the nodes whose last known version is below `version`. */
 uint64_t keys_next_older_node(const struct fs *fs, uint32_t log, struct service_bytes key, uint64_t after,
                               uint64_t version);
+/* Like keys_next_node, but without the nodes that the kernel first got with `version` or a later one. */
+uint64_t keys_next_earlier_node(const struct fs *fs, uint32_t log, struct service_bytes key, uint64_t after,
+                                uint64_t version);
 /* Whether inotify watchers know that the key exists, given that they got events for the offsets below `told`. */
 bool keys_is_announced(const struct fs *fs, uint32_t log, struct service_bytes key, uint64_t told);
 /* Notes that inotify watchers know of the key's value or removal at that version (UINT64_MAX: it has no record). */

@@ -57,6 +57,7 @@ struct key_node {
 	uid_t owner;           /* the st_uid that the kernel last got, or 0 */
 	bool is_sent;          /* a temporary file whose record is on its way to the cluster */
 	uint64_t removed_end;  /* inotify watchers know that the key's versions below this one are gone */
+	uint64_t born_end;     /* the key's versions below this one are older than the node and its watchers */
 	struct buffer content; /* of a temporary file; stays after its rename or unlink while it is open */
 	struct pools_charge charge;
 	struct pools_charge slot; /* one of the mount's temporary files, while it is in the list KEY_TEMPORARY */

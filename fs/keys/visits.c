@@ -206,6 +206,8 @@ struct key_node *visits_choose(struct fs *fs, fuse_req_t req, uint32_t log, cons
 		node = nodes_add(fs, log, name);
 	if (node == NULL)
 		return NULL;
+	if (node->state.lookups == 0 && stamp->version != SERVICE_VERSION_NONE)
+		node->born_end = stamp->version + 1;
 	node->visits.reserved = retries;
 	node->visits.generation = generation;
 	visits_follow(fs, node, stamp);

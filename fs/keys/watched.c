@@ -33,6 +33,15 @@ uint64_t keys_next_older_node(const struct fs *fs, uint32_t log, struct service_
 	return id;
 }
 
+uint64_t keys_next_earlier_node(const struct fs *fs, uint32_t log, struct service_bytes key, uint64_t after,
+                                uint64_t version)
+{
+	uint64_t id = keys_next_node(fs, log, key, after);
+	while (id != 0 && nodes_find(fs, id)->born_end > version)
+		id = keys_next_node(fs, log, key, id);
+	return id;
+}
+
 bool keys_is_announced(const struct fs *fs, uint32_t log, struct service_bytes key, uint64_t told)
 {
 	for (const struct key_node *node = NULL; (node = nodes_next(fs, log, key, node)) != NULL;)
