@@ -117,6 +117,13 @@ enum { AGAIN = SERVICE_DONE + 1 };
 
 static void looked_up(struct service_read *read, void *arg);
 static void appended(struct service_append *append, void *arg);
+static int begin_try(struct service_key_change *change);
+
+/* Whether a refusal, as at a cap, may hide a conflict that a lookup would have reported first. */
+static bool may_hide_conflict(const struct service_key_change *change, int status)
+{
+	return change->assumes_absence && status < 0 && !service_unknown(status) && status != -EHOSTUNREACH;
+}
 
 /* Builds and appends the change's records. `found` is the key's current value, or NULL. */
 static int send_records(struct service_key_change *change, const struct service_read *found)
@@ -134,7 +141,7 @@ static int send_records(struct service_key_change *change, const struct service_
 		rc = service_append_to(change->service, &change->append, &target, &change->builder.batch, appended,
 		                       change);
 	service_builder_finish(&change->builder);
-	return rc;
+	return may_hide_conflict(change, rc) ? begin_try(change) : rc;
 }
 
 static int judge_target(const struct service_key_change *change)
@@ -150,6 +157,7 @@ static int begin_try(struct service_key_change *change)
 		"key_retries", "the key keeps changing (gave up after 256 attempts); try again", -EAGAIN};
 	change->at_target = change->action == SERVICE_KEY_RENAME && change->to_version != SERVICE_VERSION_ANY;
 	change->as_of = UINT64_MAX;
+	change->assumes_absence = false;
 	return change->tries < SERVICE_KEY_TRIES_MAX ? AGAIN : pool_refuse_fixed(&rule, &change->user);
 }
 
@@ -191,6 +199,7 @@ static int look_up(struct service_key_change *change)
 	const struct service_read **const place = change->at_target ? &change->to_known : &change->known;
 	const struct service_read *const known = *place;
 	*place = NULL;
+	change->assumes_absence |= known != NULL && known->status == -ENOENT;
 	if (known != NULL && (known->status != 0 || !needs_value || known->data != NULL))
 		return take_lookup(change, known);
 	change->read = (struct service_read){.kind = needs_value ? SERVICE_KEY : SERVICE_KEY_STAT,
@@ -234,7 +243,7 @@ static void appended(struct service_append *append, void *arg)
 	if (change->is_trial && service_unknown(ended))
 		ended = -EHOSTUNREACH;
 	change->tries += append->status == -EEXIST;
-	if (go_on(change, append->status == -EEXIST ? begin_try(change) : ended))
+	if (go_on(change, ended == -EEXIST || may_hide_conflict(change, ended) ? begin_try(change) : ended))
 		change->cb(change, change->arg);
 }
 
@@ -257,7 +266,7 @@ int service_key_change(struct service *service, struct service_key_change *chang
 	change->arg = arg;
 	change->builder = (struct service_builder){0};
 	change->tries = 0;
-	change->at_target = false;
+	change->at_target = change->assumes_absence = false;
 	const int step = service_key_change_reads(change) ? begin_try(change) : send_records(change, NULL);
 	return go_on(change, step) ? SERVICE_DONE : SERVICE_PENDING;
 }

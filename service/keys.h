@@ -106,6 +106,7 @@ struct service_key_change {
 	uint64_t to_found; /* the version of `to` that this attempt has found */
 	uint64_t to_time_ns;
 	unsigned tries;
+	bool assumes_absence; /* this attempt has used a known absence, which may be old */
 };
 
 /* Starts a change: PENDING, DONE or an error. It needs the right produce, plus consume if service_key_change_reads. */

@@ -72,7 +72,6 @@ struct buffer *key_file_content(struct key_file *file)
 	return key_file_shares(file) ? &file->node->content : &file->content;
 }
 
-/* file->error is EINTR if a writer was killed. Report EIO instead, or a program would retry for ever. */
 struct sighting *key_file_absence(const struct key_file *file)
 {
 	struct service_log log;
@@ -82,6 +81,7 @@ struct sighting *key_file_absence(const struct key_file *file)
 	return sightings_of_absence(file->log_end - 1);
 }
 
+/* file->error is EINTR if a writer was killed. Report EIO instead, or a program would retry for ever. */
 int key_file_error(const struct key_file *file)
 {
 	return file->error == -EINTR ? -EIO : file->error;

@@ -164,8 +164,8 @@ void names_stat(struct fs *fs, fuse_req_t req, struct key_node *node, struct key
 {
 	const uint32_t log = node->state.log;
 	const bool follows_lookup = visits_ask(fs, req, node);
-	/* That lookup may have been another caller's, or for a path other than the bind mount that is opened now. */
-	if (!follows_lookup || keys_pid(req) == 0 || node->visits.bound)
+	/* That lookup may have been another caller's, or an earlier call's if the node can be reached without one. */
+	if (!follows_lookup || keys_pid(req) == 0 || node->visits.bound || !LIST_EMPTY(&node->files))
 		sightings_discard(fs, req, log, (struct service_bytes){node->key, node->key_size});
 	if (follows_lookup || file != NULL || node->state.list == KEY_TEMPORARY ||
 	    node->state.condition != SERVICE_VERSION_ANY || node->state.blind) {

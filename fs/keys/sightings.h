@@ -5,12 +5,14 @@
  * answer to that earlier request is a *sighting*. It is as linearizable as a new answer, because of these rules:
  *
  * 1. Every lookup discards the thread's sighting of the key. So does every request for the attributes, except the first
- *    after a lookup (names_stat), which belongs to the same walk of the path.
+ *    after a lookup of a node that is neither open nor bound (names_stat): that belongs to the same walk of the path.
  * 2. A read becomes a sighting only if it began after the last discard. That matters for callers in another pid
  *    namespace, which all look like one thread.
  * 3. A sighting is used once.
  *
- * An open with O_PATH asks for no attributes. If its thread reopens the file at once, the two count as one open.
+ * Some calls only look a name up, such as an open with O_PATH. If their thread then opens that node at once, by an
+ * O_PATH descriptor or as the first user of a bind mount, the two calls look like one open, and count as one.
+ *
  * A lost sighting only costs a round trip, so the table is small, and a hand-over does not save it. */
 #ifndef CLOG_FS_KEYS_SIGHTINGS_H
 #define CLOG_FS_KEYS_SIGHTINGS_H

@@ -335,6 +335,10 @@ class Sequences(ModelTest):
         self.agree(("put", "a", "o", 3), ("open", 0, "a", "a+"), ("put", "a", "n", 7), ("write", 0, 0, "x", 1),
                    ("fsync", 0), ("hand_over",), ("ftruncate", 0, 1), ("close", 0))
 
+    def test_a_cap_does_not_hide_a_conflict(self):
+        for between in [], [("put", "a", "n", 7)]:
+            self.agree(("open", 0, "a@none", "w"), *between, ("cap", True), ("write", 0, 0, "x", 1), ("close", 0))
+
     def test_a_new_lock_file_is_empty_for_its_creator_until_it_is_written(self):
         self.agree(("open", 0, "a", "w"), ("cat", 0, "a"), ("flock", 0, "ex"), ("cat", 0, "a"), ("cat", 1, "a"),
                    ("open", 1, "a", "c"), ("write", 0, 0, "x", 1), ("cat", 0, "a"), ("close", 0), ("close", 1))
