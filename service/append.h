@@ -84,6 +84,11 @@ struct service_append {
 #define SERVICE_ANYWHERE UINT64_MAX
 /* An offset that no log reaches. An append that expects it is a trial: -ENXIO means that nothing else refuses it. */
 #define SERVICE_NOWHERE (UINT64_C(1) << 62)
+/* Two more such offsets *chain* a batch to the previous one of its caller's session, so that several can be in flight
+ * and still no batch is appended without all earlier ones. The previous batch must be in a log, or for the second value
+ * be the last in this log; else -EEXIST. Older members pass the values on, and as leaders refuse them with -ENXIO. */
+#define SERVICE_AFTER_PREVIOUS UINT64_C(4000000000000000001)
+#define SERVICE_NEXT_TO_PREVIOUS UINT64_C(4000000000000000002)
 
 /* A caller's session (SERVICE_OPEN_SESSION). A batch that is repeated under it is appended only once, through whichever
  * member. A repeat must have the same records and first sequence number; a new batch has higher numbers. At most

@@ -94,6 +94,21 @@ static bool meets_retention(const struct cluster *cluster, const struct batch *b
 	return row != NULL && due_is_overtaken(table, &row->log, due_of_run(cluster, &notes, batch->runs));
 }
 
+static bool is_chained(const struct batch *batch)
+{
+	return batch->key != 0 && !batch->by_key &&
+	       (batch->expected == SERVICE_AFTER_PREVIOUS || batch->expected == SERVICE_NEXT_TO_PREVIOUS);
+}
+
+/* Whether a chained batch may have this offset. If the previous batch's entry is lost, this later one is lost, too. */
+static bool follows_previous(const struct cluster *cluster, const struct batch *batch, uint64_t offset)
+{
+	const struct machine_result *previous = machine_previous(&cluster->machine, batch->session, batch->sequence);
+	if (previous == NULL || previous->offset >= LOG_RUN_VOID)
+		return MUTANT(CHAIN_IGNORED);
+	return batch->expected == SERVICE_AFTER_PREVIOUS || previous->offset + previous->count == offset;
+}
+
 /* Decides a batch that needs no entry of its own. Returns false if it needs one. */
 static bool decide(struct cluster *cluster, struct batch *batch, uint64_t next_offset)
 {
@@ -119,11 +134,14 @@ static bool decide(struct cluster *cluster, struct batch *batch, uint64_t next_o
 		append_settle(cluster, batch, -ERANGE, tail.entry, 0);
 		return true;
 	}
-	if (batch->expected == SERVICE_ANYWHERE || batch->expected == next_offset)
+	if (batch->expected == SERVICE_ANYWHERE || batch->expected == next_offset ||
+	    (is_chained(batch) && follows_previous(cluster, batch, next_offset)))
 		return false;
 	/* Refuse a used offset only once its record is committed. One past the end may exist at a newer leader. */
 	if (batch->expected < next_offset)
 		append_settle(cluster, batch, -EEXIST, tail.entry, 0);
+	else if (is_chained(batch))
+		append_doubt(cluster, batch, -EEXIST, tail.entry, 0);
 	else if (batch->expected == SERVICE_NOWHERE && !has_room(cluster, log_frame_size(batch->frame)))
 		append_settle(cluster, batch, -ENOSPC, 0, 0);
 	else
@@ -137,7 +155,8 @@ static bool decide(struct cluster *cluster, struct batch *batch, uint64_t next_o
  * - Without runs, all records are for the default log.
  * - The frame has exactly the batches' records. It has their runs if `viewed` is set, and all their session rows if
  *   any batch has a session or producers.
- * - A batch with an expected offset gets that offset, unless its condition is on keys or its log was removed.
+ * - A batch with an expected offset gets that offset, unless it is chained, its condition is on keys, or its log was
+ *   removed.
  *
  * `add_batch` asserts the first two, and `assert_frame` the others before Raft gets the frame. */
 struct gathering {
@@ -244,8 +263,9 @@ static void gather(struct cluster *cluster, struct gathering *gathering)
 		if (batch->expected < next_offset &&
 		    (batch->by_key ? 1 : next_offset - batch->expected) <= gathering->count)
 			return;
-		/* If records of this frame may have filled the log to its cap, propose the frame before refusing. */
-		if (gathering->count > 0 && meets_cap(cluster, batch))
+		/* If records of this frame may have filled the log to its cap, propose the frame before refusing.
+		 * Likewise if it may have the batch to which this one is chained. */
+		if (gathering->count > 0 && (meets_cap(cluster, batch) || is_chained(batch)))
 			return;
 		const bool removes = room_is_removal(cluster, batch->frame, batch->runs, batch->run_count);
 		if (level_awaited(cluster, batch) || !forward_prepare(cluster, batch) || !fits(gathering, batch) ||
@@ -305,7 +325,8 @@ static void assert_frame(const struct gathering *gathering, const struct batch *
 		const uint64_t offset = gathering->viewed ? batch->runs[0].offset : plain_offset;
 		if (batch->session != 0 || batch->produced)
 			assert(log_frame_sessions(frame) == gathering->row_count);
-		if (batch->expected != SERVICE_ANYWHERE && !batch->by_key && !MUTANT(CONDITION_OF_COMMITTED))
+		if (batch->expected != SERVICE_ANYWHERE && !batch->by_key && !is_chained(batch) &&
+		    !MUTANT(CONDITION_OF_COMMITTED))
 			assert(offset == batch->expected || offset == LOG_RUN_VOID);
 		plain_offset += log_frame_count(batch->frame);
 	}

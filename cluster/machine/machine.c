@@ -463,3 +463,11 @@ enum machine_answer machine_find(const struct machine *machine, uint64_t session
 	}
 	return place == 0 && found->count == MACHINE_RESULTS_MAX ? MACHINE_UNKNOWN : MACHINE_NEW;
 }
+
+const struct machine_result *machine_previous(const struct machine *machine, uint64_t session, uint64_t sequence)
+{
+	const struct machine_session *found = find_session(machine, session);
+	const uint32_t place = found != NULL ? place_of(found, sequence) : 0;
+	const struct machine_result *result = place > 0 ? &found->results[place - 1] : NULL;
+	return result != NULL && result->sequence + result->count == sequence ? result : NULL;
+}

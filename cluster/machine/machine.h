@@ -100,6 +100,8 @@ enum machine_answer {
 /* What became of a session's batch: of count records from the sequence on. result is set for MACHINE_KNOWN alone. */
 enum machine_answer machine_find(const struct machine *machine, uint64_t session, uint64_t key, uint64_t sequence,
                                  uint32_t count, struct machine_result *result);
+/* The result of the session's batch that ends just before the sequence; NULL if the machine has none. Borrowed. */
+const struct machine_result *machine_previous(const struct machine *machine, uint64_t session, uint64_t sequence);
 
 /* ---- For machine_code.c ---- */
 

@@ -144,10 +144,7 @@ static void place(struct sim *sim, struct check_append *append)
 		            "append %" PRIu64 " is committed at %" PRIu64 ", and was sent when all below %" PRIu64
 		            " were acknowledged",
 		            append->number, offset, append->floor);
-	if (append->expected != SERVICE_ANYWHERE && append->expected != offset)
-		world_break(world,
-		            "append %" PRIu64 " is committed at %" PRIu64 ", and was to be at %" PRIu64 " or nowhere",
-		            append->number, offset, append->expected);
+	check_condition(append, offset);
 	space_check_placed(append);
 	if (append->stream != NULL || append->attributed)
 		pairs_use(sim, append->log, append->stream != NULL ? FEATURE_PRODUCERS : FEATURE_ATTRIBUTES);

@@ -43,6 +43,7 @@ struct check_append {
 	uint64_t expected;              /* or SERVICE_ANYWHERE */
 	struct service_session session; /* id 0: under none */
 	uint64_t sequence;
+	const struct check_append *chained; /* of `of`: the session's batch before it, if `expected` chains it */
 	bool wrong;              /* under another key than the session's: it must never be done */
 	struct check_append *of; /* the same batch, when it was given first; or itself */
 	unsigned alive;          /* of that: how often it was given and not refused */
@@ -237,6 +238,8 @@ void check_finish(struct sim *sim);
 struct check_append *check_new_append(struct sim *sim, struct node *node, uint32_t log, uint64_t expected);
 /* The same batch is given again, under its session or producer. */
 struct check_append *check_again(struct sim *sim, struct node *node, struct check_append *of);
+/* It is being committed at the offset, which must meet its condition. */
+void check_condition(const struct check_append *append, uint64_t offset);
 /* Whether it is committed at the offset. */
 bool check_is_at(const struct check_append *append, uint64_t offset);
 /* The run that an item of a frame belongs to; NULL if the frame has no runs. */

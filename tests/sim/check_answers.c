@@ -131,10 +131,10 @@ static bool has_rule(const struct check_append *append, enum excuses_rule rule)
 static bool well_refused(const struct check_append *append, int status)
 {
 	const struct sim *sim = append->sim;
-	bool conditional = append->expected != SERVICE_ANYWHERE;
+	bool conditional = append->expected != SERVICE_ANYWHERE && append->of->chained == NULL;
 	switch (status) {
 	case -EEXIST:
-		return conditional && committed_end(append) > append->expected;
+		return append->of->chained != NULL || (conditional && committed_end(append) > append->expected);
 	case -ENXIO:
 		return conditional && append->floor < append->expected;
 	case -EKEYEXPIRED:
@@ -456,4 +456,18 @@ void check_end_answer(struct node *node, uint32_t id, uint64_t value, uint64_t f
 		            "%s says that the log ends at %" PRIu64 "; %" PRIu64
 		            " were acknowledged before the question, and %" PRIu64 " are committed",
 		            node->name, value, floor, log->next_offset);
+}
+
+void check_condition(const struct check_append *append, uint64_t offset)
+{
+	const struct check_append *before = append->chained;
+	struct world *world = &append->sim->world;
+	if (before == NULL && append->expected != SERVICE_ANYWHERE && append->expected != offset)
+		world_break(world,
+		            "append %" PRIu64 " is committed at %" PRIu64 ", and was to be at %" PRIu64 " or nowhere",
+		            append->number, offset, append->expected);
+	const bool adjoins = append->expected == SERVICE_NEXT_TO_PREVIOUS;
+	if (before != NULL && (!before->placed || (adjoins && before->place + before->count != offset)))
+		world_break(world, "append %" PRIu64 " is committed at %" PRIu64 ", which breaks its chain",
+		            append->number, offset);
 }

@@ -39,6 +39,18 @@ static struct check_append *find_given(struct client *client)
 	return given->fate != CHECK_DONE || world_chance(world, 300) ? given : NULL;
 }
 
+/* Chains every third batch to the one before it. */
+static void chain(const struct client *client, struct check_append *append)
+{
+	if (client->given_count % 3 != 1)
+		return;
+	const struct check_append *before = client->given[(client->given_count - 1) % CLIENT_GIVEN_MAX];
+	if (before->session.id != append->session.id || before->log != append->log)
+		return;
+	append->chained = before;
+	append->expected = append->expected == SERVICE_ANYWHERE ? SERVICE_AFTER_PREVIOUS : SERVICE_NEXT_TO_PREVIOUS;
+}
+
 static void give(struct client *client)
 {
 	struct world *world = &client->sim->world;
@@ -59,6 +71,7 @@ static void give(struct client *client)
 		}
 		append->session.key ^= 2;
 	} else {
+		chain(client, append);
 		client->next_sequence += append->count;
 		client->given[client->given_count++ % CLIENT_GIVEN_MAX] = append;
 	}

@@ -81,6 +81,7 @@ static void give(struct call *call)
 	response.has_value = read->kind == SERVICE_KEY_STAT && read->data != NULL;
 	const bool with_value = read->kind == SERVICE_RECORD || read->kind == SERVICE_KEY || response.has_value;
 	response.as_of = service_read_is_by_key(read->kind) ? read->as_of : 0;
+	response.log_id = read->log;
 	response.absent = read->status == -ENOENT;
 	if (!service_read_gives_bytes(read->kind) && !response.absent) {
 		service_record_store(&record, with_value);

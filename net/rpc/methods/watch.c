@@ -146,6 +146,7 @@ static void put_state(const struct service_state *state, const struct service_lo
 	told->cluster = state->cluster;
 	told->level = state->level;
 	told->compresses = state->compresses;
+	told->chains = true;
 	told->self = state->self;
 	told->leader = state->leader;
 	told->retain_bytes = log->retain_bytes;

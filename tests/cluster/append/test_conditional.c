@@ -368,7 +368,7 @@ static void a_round_is_won_when_those_who_miss_are_voters_no_more(void **state)
 static void what_a_leader_was_asked_is_forgotten_when_it_is_deposed(void **state)
 {
 	struct told told[2] = {{.command = {.kind = SERVICE_END}}, {.command = {.kind = SERVICE_END}}};
-	several_found_warm(&several, 3);
+	several_found_warm(&several, 5); /* so that a follower's question needs a round */
 	lose_all(MESSAGE_ECHO);
 	several_tell(&several, 1, &told[0]);
 	several_settle(&several);

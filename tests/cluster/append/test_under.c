@@ -326,6 +326,44 @@ static void a_follower_sends_so_many_of_them_at_once(void **state)
 	assert_int_equal(append(2, 1, "x"), sent[0].append.first_offset);
 }
 
+/* ---- Chains ---- */
+
+static int append_chained(size_t i, uint64_t sequence, uint64_t expected)
+{
+	struct sent sent = {0};
+	member_send_under(several_member(&several, i), &sent, &session, sequence, expected, "x");
+	const int status = several_answer(&several, &sent);
+	return status == 0 ? (int)sent.append.first_offset : status;
+}
+
+static void a_chained_batch_needs_the_one_before_it(void **state)
+{
+	found(3);
+	assert_int_equal(append(0, 1, "x"), 0);
+	for (size_t i = 0; i < 2; i++)
+		assert_int_equal(append_chained(i, 3, SERVICE_AFTER_PREVIOUS), -EEXIST);
+	assert_int_equal(append_chained(1, 2, SERVICE_NEXT_TO_PREVIOUS), 1);
+	several_append(&several, 0, "another writer's");
+	several_elect(&several, 1);
+	assert_int_equal(append_chained(1, 3, SERVICE_NEXT_TO_PREVIOUS), -EEXIST);
+	assert_int_equal(append_chained(2, 3, SERVICE_AFTER_PREVIOUS), 3);
+	assert_int_equal(append_chained(0, 2, SERVICE_NEXT_TO_PREVIOUS), 1);
+	assert_int_equal(several_end(&several, 1), 4);
+}
+
+static void a_chain_in_flight_ends_at_its_first_refusal(void **state)
+{
+	static const uint64_t expected[] = {0, SERVICE_NEXT_TO_PREVIOUS, SERVICE_AFTER_PREVIOUS,
+	                                    0, SERVICE_AFTER_PREVIOUS,   SERVICE_AFTER_PREVIOUS};
+	struct sent sent[6] = {0};
+	found(3);
+	for (size_t i = 0; i < 6; i++)
+		member_send_under(several_member(&several, 0), &sent[i], &session, 1 + i, expected[i], "x");
+	for (size_t i = 0; i < 6; i++)
+		assert_int_equal(several_answer(&several, &sent[i]), i < 3 ? 0 : -EEXIST);
+	assert_int_equal(several_end(&several, 0), 3);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -344,6 +382,8 @@ int main(void)
 		several_test(of_what_is_too_long_ago_nothing_is_known),
 		several_test(many_batches_at_once_go_into_few_entries),
 		several_test(a_follower_sends_so_many_of_them_at_once),
+		several_test(a_chained_batch_needs_the_one_before_it),
+		several_test(a_chain_in_flight_ends_at_its_first_refusal),
 	};
 	member_hush();
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -35,6 +35,20 @@ static void locks_exclude_each_other_by_their_modes(void **state)
 	}
 }
 
+static void a_grant_tells_of_all_that_earlier_holders_wrote(void **state)
+{
+	locked_found(3);
+	const uint64_t end = keyed_put(0, "k", "old") + 1;
+	locked_take(1, &first);
+	assert_int_equal(first.log_end, end + 1);
+	ASK(2, &second, "k", EXCLUSIVE, .waits = true);
+	several_settle(&several);
+	assert_int_equal(locked_put(1, &first, "new"), 0);
+	locked_end(1, &first);
+	assert_int_equal(locked_answer(&second), 0);
+	assert_int_equal(second.log_end, end + 2);
+}
+
 /* No time passes, so no step waits for a timer. */
 static void waiters_get_the_lock_in_their_order_and_without_an_entry(void **state)
 {
@@ -391,6 +405,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		several_test(locks_exclude_each_other_by_their_modes),
+		several_test(a_grant_tells_of_all_that_earlier_holders_wrote),
 		several_test(waiters_get_the_lock_in_their_order_and_without_an_entry),
 		several_test(a_waiter_that_leaves_lets_those_behind_it_in),
 		several_test(a_cluster_without_locks_sends_nothing_and_has_no_grace),

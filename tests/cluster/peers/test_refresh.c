@@ -198,6 +198,52 @@ static void a_deposed_leader_confirms_nothing_and_then_answers_at_once(void **st
 	assert_false(says_behind(0));
 }
 
+static bool lose_echoes(struct several *all, size_t from, size_t to, struct message *message)
+{
+	return message->type == MESSAGE_ECHO;
+}
+
+/* As with a follower of version 0.5.0. */
+static bool lose_vouchers(struct several *all, size_t from, size_t to, struct message *message)
+{
+	if (message->type == MESSAGE_END)
+		message->request.sequence = 0;
+	return lose_echoes(all, from, to, message);
+}
+
+/* Whether a member's refresh is confirmed before any time has passed. */
+static bool is_confirmed_at(size_t i)
+{
+	static struct question asked[5];
+	ask(i, &asked[i]);
+	several_settle(&several);
+	return asked[i].done && asked[i].refresh.freshness == SERVICE_CONFIRMED;
+}
+
+static void only_a_voter_that_vouches_spares_the_leader_its_round(void **state)
+{
+	several_found_warm(&several, 4);
+	for (size_t i = 1; i < 4; i++)
+		assert_int_equal(several_set_role(&several, 0, i, i < 3 ? SERVICE_VOTER : SERVICE_STANDBY), 0);
+	several_agree(&several);
+	several.filter = lose_echoes;
+	assert_false(is_confirmed_at(0));
+	assert_false(is_confirmed_at(3));
+	assert_true(is_confirmed_at(1));
+	several.filter = lose_vouchers;
+	assert_false(is_confirmed_at(2));
+}
+
+static void a_minority_does_not_confirm_its_leader(void **state)
+{
+	several_found_warm(&several, 5);
+	assert_int_equal(machine_voters(&several_cluster(&several, 0)->machine.members), 5);
+	assert_true(is_confirmed_at(1));
+	for (size_t i = 2; i < 5; i++)
+		several_isolate(&several, i, true);
+	assert_false(is_confirmed_at(1));
+}
+
 static void a_round_goes_on_with_the_next_leader(void **state)
 {
 	static struct question asked;
@@ -375,6 +421,8 @@ int main(void)
 		several_test(a_silent_leader_is_waited_for_once),
 		several_test(a_member_that_becomes_a_spare_does_not_stay_behind),
 		several_test(a_deposed_leader_confirms_nothing_and_then_answers_at_once),
+		several_test(only_a_voter_that_vouches_spares_the_leader_its_round),
+		several_test(a_minority_does_not_confirm_its_leader),
 		several_test(a_round_goes_on_with_the_next_leader),
 		several_test(a_member_that_has_just_started_waits_for_its_leader),
 		several_test(a_leader_that_takes_seconds_to_find_a_restarted_member_is_waited_for),
