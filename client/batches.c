@@ -1,9 +1,12 @@
-/* batches: appends. While batches are under way, appends gather in the next one of their log; there is no timer in it. A batch is laid
- * out as the message that it is sent as; the numbers that it is sent under, which may change, are at its end.
+/* batches: appends. While batches are under way, appends gather in the next one of their log; there is no timer in it.
  *
  * Batches are sent in their order, each once the one before is on its way, so that what is appended one after the other is
- * so in the log, unless servers fail. */
-#include "client/private.h"
+ * so in the log, unless servers fail.
+ *
+ * In a *chain* (client_can_chain) that order always holds, because the leader appends no batch without the one before
+ * it. Only a chain's first batch is answered, or waits for a new session. A later one that has failed may just have
+ * come too early, so it is sent again under the same numbers once it is the first. */
+#include "client/layout.h"
 
 #include "proto/log.pb-c.h"
 #include "service/readers/queue.h"
@@ -12,6 +15,7 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 /* One deadline is enough for appends that come within so long of each other. */
 #define JOINED_MS 500u
@@ -19,136 +23,6 @@
 #define IDLE_DEADLINES 6u
 /* What an append counts for in the queue besides its bytes: its records' headers. */
 #define RECORD_OVERHEAD 8u
-/* Bytes of the session, its key, two locks, the sequence, the expected offset and by_key, with their tags. */
-#define NUMBERS_SIZE (4u * (2u + 8u) + 2u * (2u + 10u) + 3u)
-
-/* Appends share a batch only if their contents are alike, so that none gets the refusal of another: an older cluster
- * refuses attributes, and a compacted log refuses records without a key. */
-enum content {
-	CONTENT_PLAIN,      /* no record has attributes */
-	CONTENT_ATTRIBUTED, /* some have, but not all have a key */
-	CONTENT_KEYED,
-	CONTENT_DUE, /* some have a due time, which the log's retention may refuse: such an append stays alone */
-};
-
-struct batch {
-	struct task task;   /* first */
-	struct batch *next; /* in waiting, or under way */
-	unsigned char *body;
-	size_t size, capacity; /* of the head and the values; the numbers come behind */
-	size_t stream_size; /* bytes that its records take in the log's stream */
-	uint32_t count;     /* records */
-	enum content content;
-	bool by_key; /* as in service_target */
-	uint64_t locks[SERVICE_APPEND_LOCKS]; /* likewise */
-	uint32_t log;
-	uint64_t expected;
-	uint64_t session, session_key, sequence, ordinal; /* 0: it was never sent */
-	const struct service_patience *patience; /* that all its appends have, or NULL */
-	struct service_append *first, **last;
-};
-
-/* ---- The message ---- */
-
-static unsigned char *put_fixed(unsigned char *at, uint64_t value)
-{
-	for (unsigned i = 0; i < 8; i++)
-		*at++ = (unsigned char)(value >> (8 * i));
-	return at;
-}
-
-/* The tags of ProduceRequest's fields (proto/log.proto): varints are of wire type 0, fixed64 of 1, bytes of 2. */
-enum {
-	TAG_EXPECTED = 16 << 3 | 0,
-	TAG_SESSION = 17 << 3 | 1,
-	TAG_SESSION_KEY = 18 << 3 | 1,
-	TAG_SEQUENCE = 19 << 3 | 0,
-	TAG_VALUES = 20 << 3 | 2,
-	TAG_LOG = 21 << 3 | 2,
-	TAG_LOG_ID = 22 << 3 | 0,
-	TAG_ATTRIBUTES = 24 << 3 | 2,
-	TAG_LOCKS = 25 << 3 | 1,
-	TAG_BY_KEY = 26 << 3 | 0,
-};
-
-static bool is_fenced(const uint64_t locks[SERVICE_APPEND_LOCKS])
-{
-	return locks[0] != 0 || locks[1] != 0;
-}
-
-/* Writes the numbers and the head. */
-static void prepare(struct task *task)
-{
-	struct batch *batch = (struct batch *)task;
-	unsigned char *at = batch->body + batch->size;
-	at = put_fixed(framing_put_varint(at, TAG_SESSION), batch->session);
-	at = put_fixed(framing_put_varint(at, TAG_SESSION_KEY), batch->session_key);
-	at = framing_put_varint(framing_put_varint(at, TAG_SEQUENCE), batch->sequence);
-	if (batch->expected != SERVICE_ANYWHERE)
-		at = framing_put_varint(framing_put_varint(at, TAG_EXPECTED), batch->expected);
-	for (size_t i = 0; i < SERVICE_APPEND_LOCKS; i++)
-		if (batch->locks[i] != 0)
-			at = put_fixed(framing_put_varint(at, TAG_LOCKS), batch->locks[i]);
-	if ((is_fenced(batch->locks) || batch->content == CONTENT_DUE) && batch->by_key)
-		at = framing_put_varint(framing_put_varint(at, TAG_BY_KEY), 1);
-	task->body = batch->body;
-	task->body_size = (size_t)(at - batch->body);
-	framing_head((uint32_t)(task->body_size - FRAMING_HEAD_SIZE), batch->body);
-}
-
-static int reserve(struct batch *batch, size_t size)
-{
-	const size_t needed = batch->size + size + NUMBERS_SIZE;
-	if (needed <= batch->capacity)
-		return 0;
-	const size_t capacity = needed + batch->size;
-	unsigned char *grown = realloc(batch->body, capacity);
-	if (grown == NULL)
-		return -ENOMEM;
-	batch->body = grown;
-	batch->capacity = capacity;
-	return 0;
-}
-
-static void add_log(struct batch *batch, const struct service_log *log)
-{
-	const size_t size = strlen(log->name);
-	unsigned char *at = framing_put_varint(framing_put_varint(batch->body + batch->size, TAG_LOG), size);
-	at = framing_put_varint(framing_put_varint(mempcpy(at, log->name, size), TAG_LOG_ID), log->id);
-	batch->size = (size_t)(at - batch->body);
-	batch->log = log->id;
-}
-
-static void add_fields(struct batch *batch, unsigned tag, const unsigned char *data, const uint32_t *sizes,
-                       uint32_t count)
-{
-	unsigned char *at = batch->body + batch->size;
-	for (uint32_t i = 0; i < count; i++) {
-		at = framing_put_varint(framing_put_varint(at, tag), sizes[i]);
-		if (sizes[i] > 0)
-			memcpy(at, data, sizes[i]);
-		at += sizes[i];
-		data += sizes[i];
-	}
-	batch->size = (size_t)(at - batch->body);
-}
-
-static void add_records(struct batch *batch, const struct service_batch *records)
-{
-	const unsigned char *attributes = records->attributes;
-	add_fields(batch, TAG_VALUES, records->data, records->sizes, records->count);
-	if (batch->content != CONTENT_PLAIN)
-		add_fields(batch, TAG_ATTRIBUTES, attributes, records->attribute_sizes, records->count);
-	for (uint32_t i = 0; i < records->count; i++) {
-		batch->stream_size += records->sizes[i];
-		if (batch->content == CONTENT_PLAIN || records->attribute_sizes[i] == 0)
-			continue;
-		batch->stream_size += service_attributes_newline(
-			(struct service_bytes){attributes, records->attribute_sizes[i]});
-		attributes += records->attribute_sizes[i];
-	}
-	batch->count += records->count;
-}
 
 /* ---- Lists ---- */
 
@@ -204,10 +78,28 @@ static struct batch *create(const struct service_append *append, enum content co
 	return batch;
 }
 
+static void conclude(struct client *client, struct batch *batch);
+static void send_first(struct client *client);
+
+/* Makes a batch the first of its chain, after the one before it has got this status. */
+static void promote(struct client *client, struct batch *batch, int status)
+{
+	batch->before = NULL;
+	batch->task.deadline_ms = service_deadline(batch->patience, client_now(client), client->deadline_ms);
+	if (status != 0) {
+		task_cancel(&batch->task);
+		batch->status = service_unknown(status) ? -ETIMEDOUT : -ECANCELED;
+		batch->was_chained = false;
+	}
+	if (status != 0 || batch->has_ended)
+		conclude(client, batch);
+}
+
 /* Answers what is in it, and frees it. It is in no list. */
 static void answer(struct client *client, struct batch *batch, int status, uint64_t first_offset)
 {
 	struct batches *batches = &client->batches;
+	batch->status = status; /* so that the callbacks add nothing to a chain that has failed */
 	service_backlog_remove(batch->first);
 	for (struct service_append *append = batch->first, *next; append != NULL; append = next) {
 		next = append->next;
@@ -218,6 +110,8 @@ static void answer(struct client *client, struct batch *batch, int status, uint6
 	batches->answered_ms = client_now(client);
 	exchange_finish(&batch->task.exchange);
 	free(batch->body);
+	if (batch->after != NULL)
+		promote(client, batch->after, status);
 	free(batch);
 	client_soon(client);
 }
@@ -242,11 +136,11 @@ static struct batch *find_open(struct client *client, const struct service_appen
 		return NULL;
 	if (append->expected != SERVICE_ANYWHERE || batch->expected != SERVICE_ANYWHERE)
 		return NULL;
-	if (is_fenced(append->locks) || is_fenced(batch->locks) || batch->content == CONTENT_DUE)
+	if (layout_is_fenced(append->locks) || layout_is_fenced(batch->locks) || batch->content == CONTENT_DUE)
 		return NULL;
 	if (batch->count + records->count > CLIENT_BATCH_COUNT || batch->content != content_of(records))
 		return NULL;
-	if (batch->size >= CLIENT_BATCH_SIZE || batch->size + size + NUMBERS_SIZE > CLIENT_MESSAGE_SIZE_MAX)
+	if (batch->size >= CLIENT_BATCH_SIZE || batch->size + size + LAYOUT_NUMBERS_SIZE > CLIENT_MESSAGE_SIZE_MAX)
 		return NULL;
 	if (append->deadline > batch->task.deadline_ms + JOINED_MS)
 		return NULL;
@@ -272,6 +166,28 @@ static void forget_idle_session(struct client *client, const struct service_appe
 		client->numbers.session = 0;
 }
 
+static struct batch *last_under_way(const struct batches *batches)
+{
+	struct batch *last = batches->under_way;
+	while (last != NULL && last->next != NULL)
+		last = last->next;
+	return last;
+}
+
+/* Queues a new batch; or chains it to the last one, and sends it. */
+static void enter(struct client *client, struct batch *batch)
+{
+	push(&client->batches.waiting_last, batch);
+	struct batch *before = batch->expected == SERVICE_AFTER_PREVIOUS ? last_under_way(&client->batches) : NULL;
+	if (before == NULL)
+		return;
+	batch->expected = before->expected == SERVICE_ANYWHERE ? SERVICE_ANYWHERE : before->expected + before->count;
+	batch->before = before;
+	batch->was_chained = true;
+	before->after = batch;
+	send_first(client);
+}
+
 int batches_append(struct service *service, struct service_append *append, const struct service_batch *records)
 {
 	const uint32_t count = records->count;
@@ -282,13 +198,14 @@ int batches_append(struct service *service, struct service_append *append, const
 	size_t size = 0, message_size = named ? CLIENT_LOG_SIZE : 0;
 	if (client_refusal(client) != 0)
 		return client_refusal(client);
-	if (append->session != 0 || append->producer.id != 0)
+	if (append->session != 0 || append->producer.id != 0 ||
+	    (append->expected == SERVICE_AFTER_PREVIOUS && !client_can_chain(client)))
 		return -EINVAL;
 	if (named && service_log(service, append->log, &log) != 0)
 		return -EIDRM;
 	measure(records->sizes, count, &size, &message_size);
 	measure(records->attribute_sizes, count, &size, &message_size);
-	if (count > CLIENT_BATCH_COUNT || message_size + NUMBERS_SIZE > CLIENT_MESSAGE_SIZE_MAX)
+	if (count > CLIENT_BATCH_COUNT || message_size + LAYOUT_NUMBERS_SIZE > CLIENT_MESSAGE_SIZE_MAX)
 		return -EMSGSIZE;
 	const size_t counted = size + (size_t)count * RECORD_OVERHEAD;
 	if (service_backlog_admit(&batches->backlog, append, counted) != 0)
@@ -301,23 +218,23 @@ int batches_append(struct service *service, struct service_append *append, const
 		batch = create(append, content_of(records));
 	if (batch == NULL)
 		return -ENOMEM;
-	if (reserve(batch, message_size) != 0) {
+	if (layout_reserve(batch, message_size) != 0) {
 		if (made)
 			free(batch);
 		return -ENOMEM;
 	}
 	if (made && named)
-		add_log(batch, &log);
+		layout_add_log(batch, &log);
 	batches->newest[batch->log % SERVICE_LOG_SLOTS] = batch;
 	append->place = batch->count;
 	append->count = count;
 	append->next = NULL;
-	add_records(batch, records);
+	layout_add_records(batch, records);
 	*batch->last = append;
 	batch->last = &append->next;
 	service_backlog_add(&batches->backlog, append, counted);
 	if (made)
-		push(&batches->waiting_last, batch);
+		enter(client, batch);
 	client_soon(client);
 	return SERVICE_PENDING;
 }
@@ -332,7 +249,7 @@ static void done(struct task *task, int status);
 		             .older = (feature),                                                                       \
 		             .answer_size_max = 1024,                                                                  \
 		             .ended = task_ended},                                                                     \
-		.leader = true, .ordered = true, .prepare = prepare, .done = done                                      \
+		.leader = true, .ordered = true, .prepare = layout_prepare, .done = done                               \
 	}
 
 /* The oldest method that cannot mistake the batch. */
@@ -344,8 +261,8 @@ static const struct task_kind *kind_of(const struct batch *batch)
 	                                         KIND("ProduceByKey", CLIENT_NO_COMPACTION),
 	                                         KIND("ProduceFenced", CLIENT_NO_LOCKS),
 	                                         KIND("ProduceFenced", "due times")};
-	if (is_fenced(batch->locks) || batch->content == CONTENT_DUE)
-		return &kinds[is_fenced(batch->locks) ? 4 : 5];
+	if (layout_is_fenced(batch->locks) || batch->content == CONTENT_DUE)
+		return &kinds[layout_is_fenced(batch->locks) ? 4 : 5];
 	return &kinds[batch->by_key ? 3 : batch->content != CONTENT_PLAIN ? 2 : batch->log != SERVICE_DEFAULT_LOG];
 }
 
@@ -381,6 +298,34 @@ static bool may_go(const struct batches *batches, const struct batch *next)
 	return next->size <= CLIENT_SMALL_SIZE;
 }
 
+bool client_can_chain(const struct client *client)
+{
+	const struct batches *batches = &client->batches;
+	const struct batch *last = last_under_way(batches);
+	if (last == NULL || batches->waiting != NULL || batches->under_way_count >= CLIENT_BATCHES_MAX ||
+	    !client->view.chains || client->view.state.term == batches->old_term || !has_room(client))
+		return false;
+	/* After a failure the chain runs empty first, or each new batch would come too early, and be sent twice. */
+	for (const struct batch *batch = last; batch != NULL; batch = batch->before)
+		if (batch->status != 0 || batch->task.error != 0 || batch->session != client->numbers.session)
+			return false;
+	/* On a slow link, more would delay other writers, and miss its deadline. */
+	return last->after == NULL && last->sequence + last->count == client->numbers.next_sequence &&
+	       batches->backlog.size.total + SERVICE_RECORD_SIZE_MAX <= batches->second_size;
+}
+
+static void send_first(struct client *client)
+{
+	struct batches *batches = &client->batches;
+	struct batch *batch = take_waiting(batches, &batches->waiting);
+	number(client, batch);
+	push(&batches->under_way_last, batch);
+	batches->under_way_count++;
+	batch->sent_ms = client_now(client);
+	batch->flight_size = batches->backlog.size.total;
+	task_begin(&batch->task, client, kind_of(batch));
+}
+
 void batches_turn(struct client *client)
 {
 	struct batches *batches = &client->batches;
@@ -391,11 +336,7 @@ void batches_turn(struct client *client)
 		}
 		if (!has_room(client))
 			return;
-		struct batch *batch = take_waiting(batches, &batches->waiting);
-		number(client, batch);
-		push(&batches->under_way_last, batch);
-		batches->under_way_count++;
-		task_begin(&batch->task, client, kind_of(batch));
+		send_first(client);
 	}
 }
 
@@ -426,23 +367,47 @@ static void put_back(struct client *client, struct batch *batch)
 	client_soon(client);
 }
 
-static void done(struct task *task, int status)
+/* Acts on the outcome of a batch that has none before it. */
+static void conclude(struct client *client, struct batch *batch)
 {
-	struct batch *batch = (struct batch *)task;
-	struct client *client = task->exchange.client;
-	uint64_t first_offset = 0;
-	if (status == 0)
-		status = read_offset(task, &first_offset);
+	struct batches *batches = &client->batches;
+	struct task *task = &batch->task;
+	const int status = batch->status;
+	batch->has_ended = false;
+	if (status != 0 && batch->was_chained && client_refusal(client) == 0 &&
+	    client_now(client) < task->deadline_ms) {
+		const bool doubtful = task->doubtful || service_unknown(status);
+		if (task->error == -ENXIO)
+			batches->old_term = client->view.state.term;
+		batch->was_chained = false;
+		task_begin(task, client, task->kind);
+		task->doubtful = doubtful;
+		return;
+	}
 	if (status == -EKEYEXPIRED && client->numbers.session == batch->session)
 		client->numbers.session = 0;
-	leave_under_way(&client->batches, batch);
+	leave_under_way(batches, batch);
 	if (status == -EKEYEXPIRED && !client->closing) {
 		put_back(client, batch);
 		return;
 	}
-	if (status == 0)
-		table_appended(&client->table, batch->log, first_offset, batch->count, batch->stream_size);
-	answer(client, batch, status, first_offset);
+	if (status == 0) {
+		table_appended(&client->table, batch->log, batch->first_offset, batch->count, batch->stream_size);
+		batches->second_size = batch->flight_size * 1000 / MAX(client_now(client) - batch->sent_ms, 1);
+	}
+	answer(client, batch, status, batch->first_offset);
+}
+
+static void done(struct task *task, int status)
+{
+	struct batch *batch = (struct batch *)task;
+	batch->status = status == 0 ? read_offset(task, &batch->first_offset) : status;
+	/* Unlike a taken offset, a broken chain may be whole when an earlier try arrives. */
+	if (status == -EEXIST && batch->was_chained && task->doubtful)
+		batch->status = -ETIMEDOUT;
+	batch->has_ended = true;
+	if (batch->before == NULL)
+		conclude(task->exchange.client, batch);
 }
 
 /* Its patience may have been shortened. */

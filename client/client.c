@@ -109,6 +109,8 @@ static void turn(struct client *client)
 		tasks_end(client);
 		batches_refuse(client, -EREMCHG);
 	}
+	if (client->early_ms != 0 && client->view.known)
+		tasks_end_early(client);
 	view_turn(client);
 	batches_turn(client);
 	tasks_turn(client);
@@ -356,6 +358,17 @@ void client_ready(struct client *client, void (*cb)(void *arg, int status, const
 	client->ready_arg = arg;
 	client->ready_ms = client_now(client) + client->deadline_ms;
 	client_soon(client);
+}
+
+bool client_early(struct client *client, bool appends, uint32_t *log)
+{
+	if (client->view.known)
+		return false;
+	client->early_ms = client_now(client);
+	*log = client->table.name[0] != '\0' ? CLIENT_WATCHED_LOG : SERVICE_DEFAULT_LOG;
+	if (appends)
+		numbers_open(client);
+	return true;
 }
 
 struct service *client_service(struct client *client)

@@ -67,6 +67,16 @@ int client_open(struct client **client, struct uv_loop_s *loop, const struct cli
  * deadline passed first: the sentence says what the last server that was tried had to say: -EHOSTUNREACH, -EACCES,
  * -EPROTO. */
 void client_ready(struct client *client, void (*cb)(void *arg, int status, const char *sentence), void *arg);
+/* Call just after client_ready, to save round trips: the calls that follow before the loop runs then travel with the
+ * request for the state. They are answered after that, and their deadlines count from there. With `appends` the client
+ * also opens its session. In SERVICE_END, SERVICE_FIND_READERS and reads other than SERVICE_KEYS, *log stands for the
+ * options' log, and an answer replaces it with the real id if the server gives that. False: the state is known. */
+bool client_early(struct client *client, bool appends, uint32_t *log);
+/* Whether an append with SERVICE_AFTER_PREVIOUS would be sent now: the previous append is under way, the servers
+ * support that condition, and the link has room for another large batch. Otherwise that condition is -EINVAL.
+ * Such an append is answered after the previous one. If that one fails, it is -ECANCELED, or -ETIMEDOUT if both may yet
+ * be appended. If that one expects an offset, this one expects the next. */
+bool client_can_chain(const struct client *client);
 /* Its service, valid until client_close. As service/service.h says, and:
  * - an append with a session or a producer of the caller's is -EINVAL: the client keeps its own session;
  * - the state is what a member last told, and its logs_entry is just a number that grows with each such change;

@@ -103,6 +103,8 @@ static int take_value(const struct order *order, uint64_t *value)
 	if (response == NULL)
 		return -EPROTO;
 	*value = response->value;
+	if (order->log == CLIENT_WATCHED_LOG && response->log != NULL)
+		order->command->log = response->log->id;
 	int rc = take_log(order, response);
 	changes_take(&order->task.exchange.client->service, order->command, response);
 	if (rc == 0 && order->command->kind == SERVICE_REDRIVE)
@@ -197,7 +199,7 @@ static int find_subject(struct service *service, const struct service_command *c
 {
 	const struct service_command_row *row = service_command_row(command->kind);
 	if (service_command_has_log(row))
-		return service_log(service, command->log, log);
+		return table_subject(client_of(service), command->log, log);
 	if (row->subject != SERVICE_OF_LOG_NAME || service_log_find(service, command->name, log) == 0)
 		return 0;
 	const size_t size = strlen(command->name);
@@ -295,7 +297,7 @@ static size_t lay_out(struct service *service, struct order *order, struct servi
 	Clog__V1__CommandRequest request = CLOG__V1__COMMAND_REQUEST__INIT;
 	request.kind = (uint32_t)command->kind;
 	request.log_id = log->id;
-	if (log->id != SERVICE_DEFAULT_LOG)
+	if (order->log != SERVICE_DEFAULT_LOG)
 		request.log = log->name;
 	request.member = command->member;
 	if (command->kind == SERVICE_TRIM) {
@@ -329,7 +331,7 @@ int order_command(struct service *service, struct service_command *command)
 	if (order == NULL)
 		return -ENOMEM;
 	order->command = command;
-	order->log = log.id;
+	order->log = command->log == CLIENT_WATCHED_LOG ? command->log : log.id;
 	order->answers = client->readers.answers;
 	order->row = service_command_row(command->kind);
 	order->kind = kind_of(order);

@@ -13,6 +13,7 @@
 #include "base/channel/framing.h"
 #include "base/channel/local.h"
 #include "base/error/error.h"
+#include "client/batches.h"
 #include "client/claims.h"
 #include "client/client.h"
 #include "client/credentials.h"
@@ -20,7 +21,6 @@
 #include "client/outcome.h"
 #include "client/refresh.h"
 #include "client/takes.h"
-#include "service/backlog.h"
 #include "service/mounts.h"
 #include "service/readers/readers.h"
 
@@ -57,6 +57,7 @@
 #define CLIENT_HOLDS_MAX 2048u             /* readers held or waited for; past it -EAGAIN */
 #define CLIENT_QUEUES_MAX 64u              /* readers that records are taken from at once; past it -EAGAIN */
 #define CLIENT_TAKES_MAX 4096u             /* that wait or have a record; past it -EAGAIN */
+#define CLIENT_WATCHED_LOG (UINT32_MAX - 1) /* as a log's id: table.name, before its id is known (client_early) */
 #define CLIENT_ROSTER_MAX (CLIENT_SERVERS_MAX + SERVICE_MEMBERS_MAX)
 #define CLIENT_LOG_SIZE (SERVICE_LOG_NAME_SIZE + 16u) /* bytes of a log's name and id in a request, with their tags */
 
@@ -67,7 +68,6 @@
 
 struct ProtobufCMessageDescriptor;
 struct task;
-struct batch;
 
 /* ---- exchange.c: one call on one connection ---- */
 
@@ -240,6 +240,7 @@ struct task {
 	unsigned damaged; /* how many had it and could not read it, or lack the method */
 	bool doubtful;    /* it was sent, and nobody knows what came of it */
 	int error;        /* that the last try ended with */
+	bool is_held;     /* it is early (client_early), and its try has ended before the state was known */
 };
 
 /* Begins it, with its body set; its deadline is set unless it is there already. */
@@ -256,6 +257,8 @@ void task_cancel(struct task *task);
 /* Starts those that can be started. */
 void tasks_turn(struct client *client);
 void tasks_tick(struct client *client, uint64_t now_ms);
+/* The state is known now, so early tasks go on. */
+void tasks_end_early(struct client *client);
 /* Ends all, once there is a client_refusal. */
 void tasks_end(struct client *client);
 
@@ -271,25 +274,6 @@ struct numbers {
 
 /* Begins to open a session, where there is none and it is not under way. */
 void numbers_open(struct client *client);
-
-/* ---- batches.c: appends ---- */
-
-struct batches {
-	struct batch *waiting, **waiting_last;
-	struct batch *under_way, **under_way_last; /* oldest first */
-	size_t under_way_count;
-	struct service_backlog backlog;
-	uint64_t answered_ms; /* when the last one was */
-	struct batch *newest[SERVICE_LOG_SLOTS]; /* by its log's slot, while it waits and was never sent */
-};
-
-void batches_init(struct client *client);
-int batches_append(struct service *service, struct service_append *append, const struct service_batch *records);
-/* Sends what waits, as far as it may be sent now. */
-void batches_turn(struct client *client);
-void batches_tick(struct client *client, uint64_t now_ms);
-/* Refuses all that was not sent. */
-void batches_refuse(struct client *client, int status);
 
 /* ---- reading.c, order.c: reads; commands and settings ---- */
 
@@ -336,6 +320,8 @@ struct table {
 void table_init(struct table *table);
 bool table_at(struct service *service, uint32_t slot, struct service_log *log);
 const struct service_log *table_named(struct service *service, const char *name);
+/* As service_log. For CLIENT_WATCHED_LOG it gives only the name, with the id 0, which servers take for any. */
+int table_subject(struct client *client, uint32_t id, struct service_log *log);
 /* A new Watch begins; and one reports. After -EPROTO or -ENOMEM it has to begin again. */
 void table_rewatch(struct table *table);
 int table_changes(struct table *table, const struct Clog__V1__LogChanges *changes);
@@ -378,6 +364,7 @@ struct view {
 	struct exchange exchange; /* first */
 	unsigned char body[FRAMING_HEAD_SIZE + CLIENT_LOG_SIZE + SERVICE_MOUNT_PLACE_SIZE + 32];
 	bool known;
+	bool chains; /* State.chains */
 	enum client_pace pace, asked_pace; /* by the options; of the Watch that is under way */
 	bool behind;                       /* it has begun to follow, and no state has come since */
 	uint64_t compression_entry;        /* as of which state.compresses is known */
@@ -473,6 +460,7 @@ struct client {
 	void *ready_arg;
 	uint64_t ready_ms;
 	int ready_error;
+	uint64_t early_ms; /* when client_early was called; 0: it was not, or the state is known */
 	/* client_close's. */
 	bool closing;
 	void (*closed)(void *arg);

@@ -59,7 +59,7 @@ static size_t pack(const struct service_read *read, struct service_log *log, boo
 		request.key = (ProtobufCBinaryData){read->key.size, (uint8_t *)read->key.data};
 	request.least_offset = !service_read_is_by_key(read->kind) || stale ? log->next_offset : 0;
 	request.log_id = log->id;
-	if (log->id != SERVICE_DEFAULT_LOG)
+	if (read->log != SERVICE_DEFAULT_LOG)
 		request.log = log->name;
 	return clog__v1__read_request__pack(&request, body);
 }
@@ -137,6 +137,8 @@ static int take(struct reading *reading, uint64_t *reach)
 		return -EPROTO;
 	if (!matches(read, response))
 		return -EPROTO;
+	if (read->log == CLIENT_WATCHED_LOG && response->log_id != 0)
+		read->log = response->log_id;
 	read->record = (struct service_record){.offset = response->offset,
 	                                       .entry = response->entry,
 	                                       .term = response->term,
@@ -190,7 +192,7 @@ int reading_read(struct service *service, struct service_read *read)
 	if (refusal != 0)
 		return refusal;
 	struct service_log log;
-	if (service_log(service, read->log, &log) != 0)
+	if (table_subject(client, read->log, &log) != 0)
 		return -EIDRM;
 	const bool by_key = service_read_is_by_key(read->kind);
 	if (by_key && (read->key.size > SERVICE_ATTRIBUTES_SIZE_MAX || read->prefix.size > SERVICE_ATTRIBUTES_SIZE_MAX))

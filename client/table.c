@@ -53,6 +53,15 @@ const struct service_log *table_named(struct service *service, const char *name)
 	return row != NULL ? &row->log : NULL;
 }
 
+int table_subject(struct client *client, uint32_t id, struct service_log *log)
+{
+	if (id != CLIENT_WATCHED_LOG)
+		return service_log(&client->service, id, log);
+	*log = (struct service_log){0};
+	memcpy(log->name, client->table.name, sizeof log->name);
+	return 0;
+}
+
 /* ---- Changing rows ---- */
 
 static bool raise_to(uint64_t *value, uint64_t least)

@@ -131,6 +131,9 @@ void task_ended(struct exchange *exchange)
 	struct outcome *outcome = &exchange->outcome;
 	const unsigned char *data;
 	size_t size;
+	task->is_held = exchange->client->early_ms != 0;
+	if (task->is_held)
+		return;
 	const bool too_old = exchange->kind->older != NULL && outcome->status == OUTCOME_UNIMPLEMENTED;
 	if (too_old) {
 		outcome->error = -EPROTONOSUPPORT;
@@ -172,8 +175,10 @@ static void start(struct task *task)
 {
 	struct client *client = task->exchange.client;
 	const uint64_t now_ms = client_now(client);
-	struct server *server = roster_pick(client, task->kind->leader, task->error != 0 ? task->asked : 0);
-	if (server == NULL)
+	struct server *server = client->early_ms != 0
+	                                ? client->view.exchange.server
+	                                : roster_pick(client, task->kind->leader, task->error != 0 ? task->asked : 0);
+	if (server == NULL || task->is_held)
 		return;
 	if (task->kind->prepare != NULL)
 		task->kind->prepare(task);
@@ -222,6 +227,8 @@ static void turn_away(struct task *task, uint64_t now_ms)
 
 void tasks_tick(struct client *client, uint64_t now_ms)
 {
+	if (client->early_ms != 0)
+		return;
 	/* Who is told may begin others, and end any. */
 	for (struct task *task = client->tasks; task != NULL;) {
 		struct task *next = task->next;
@@ -234,6 +241,25 @@ void tasks_tick(struct client *client, uint64_t now_ms)
 	for (struct task *task = client->tasks; task != NULL; task = task->next)
 		if (exchange_active(&task->exchange) && now_ms > task->exchange.begun_ms + CLIENT_TRY_MS)
 			turn_away(task, now_ms);
+}
+
+/* An early try has named no cluster, so it counts only if it went with the Watch that has given the state. */
+void tasks_end_early(struct client *client)
+{
+	for (struct task *task = client->tasks; task != NULL; task = task->next) {
+		task->deadline_ms += client_now(client) - client->early_ms;
+		if (task->asked != client->view.asked || task->exchange.begun_ms < client->view.exchange.begun_ms) {
+			exchange_cancel(&task->exchange);
+			task->is_held = false;
+		}
+	}
+	client->early_ms = 0;
+	for (struct task *task = client->tasks; task != NULL;) {
+		const bool is_held = task->is_held;
+		if (is_held)
+			task_ended(&task->exchange);
+		task = is_held ? client->tasks : task->next;
+	}
 }
 
 void tasks_end(struct client *client)

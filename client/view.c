@@ -199,6 +199,7 @@ static void take(struct view *view, const Clog__V1__State *told)
 	snprintf(view->certificate_refusal, sizeof view->certificate_refusal, "%s", told->certificate_refusal);
 	state->certificate_refusal = view->certificate_refusal;
 	view->known = true;
+	view->chains = told->chains;
 	take_members(view, told);
 }
 

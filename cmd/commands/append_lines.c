@@ -2,6 +2,7 @@
 
 #include "base/error/error.h"
 #include "base/parse/parse.h"
+#include "client/client.h"
 #include "cmd/tool/clog.h"
 #include "cmd/tool/input.h"
 #include "cmd/tool/output.h"
@@ -28,18 +29,28 @@
 /* A batch from JSON takes no more records once it has so many bytes: the largest record still fits in a message. */
 #define JSON_BATCH_SIZE (900u << 10)
 
+#define FLIGHTS_MAX 8u /* batches under way */
+
+struct flight {
+	struct service_append append; /* first */
+	uint32_t count;               /* its records */
+	bool is_piece;                /* it is one record that does not end its line */
+};
+
 struct lines {
 	struct remote *remote;
 	struct input *input;
-	uint64_t expected; /* offset of the next batch; SERVICE_ANYWHERE: any */
+	uint64_t expected; /* offset of the first batch that is not appended yet; SERVICE_ANYWHERE: any */
 	bool json;
 	bool cuts;                                   /* long lines into several records */
 	const struct service_attributes *attributes; /* of every line; NULL: none */
 	struct service_builder builder;              /* the batch, unless it is of plain lines */
 	struct clog_error *err;
-	struct service_append append; /* the batch under way */
-	uint32_t count;               /* lines in it; 0: there is none */
-	bool is_piece;                /* it is one record that does not end its line */
+	struct flight flights[FLIGHTS_MAX]; /* by their numbers, which are also the order of their answers */
+	uint64_t sent, answered;            /* batches so far */
+	uint32_t count;               /* records under way */
+	bool is_piece;                /* of the batch that was gathered last, as in struct flight */
+	bool has_failed;              /* a batch that was sent has */
 	uint64_t line_count;          /* lines that were appended */
 	uint32_t unknown_count;       /* lines behind them that may have been */
 	uint64_t run_first, run_count;
@@ -76,17 +87,22 @@ static void print_run(struct lines *lines)
 static void take_answer(struct service_append *append, void *arg)
 {
 	struct lines *const lines = arg;
-	const uint32_t count = lines->count;
-	lines->count = 0;
-	lines->failure = append->status;
-	lines->unknown_count = service_unknown(append->status) ? count : 0;
+	const struct flight *const flight = (const struct flight *)append;
+	const uint32_t count = flight->count;
+	lines->count -= count;
+	lines->answered++;
+	if (append->status != 0 && !lines->has_failed) {
+		lines->failure = append->status;
+		lines->has_failed = true;
+	}
+	lines->unknown_count += service_unknown(append->status) ? count : 0;
 	if (append->status == 0) {
 		if (lines->run_count > 0 && lines->run_first + lines->run_count != append->first_offset)
 			print_run(lines);
 		if (lines->run_count == 0)
 			lines->run_first = append->first_offset;
 		lines->run_count += count;
-		lines->line_count += lines->is_piece ? 0 : count;
+		lines->line_count += flight->is_piece ? 0 : count;
 		if (lines->expected != SERVICE_ANYWHERE)
 			lines->expected += count;
 	}
@@ -180,7 +196,7 @@ static size_t gather_json(struct lines *lines, uint32_t *count)
 		if (err.text[0] != '\0' && !lines->warned) {
 			struct clog_error warning;
 			clog_error_set(&warning, 0, "%.200s: line %" PRIu64 ": %s. " JSON_HINT, lines->input->name,
-			               lines->line_count + lines->blank_count + *count + 1, err.text);
+			               lines->line_count + lines->count + lines->blank_count + *count + 1, err.text);
 			clog_say(&warning);
 			lines->warned = true;
 		}
@@ -202,8 +218,11 @@ static bool send_batch(struct lines *lines)
 	uv_update_time(&lines->remote->loop);
 	const struct service_batch plain = {.data = lines->data, .sizes = lines->sizes, .count = count};
 	const struct service_batch *const batch = lines->builder.batch.count > 0 ? &lines->builder.batch : &plain;
-	const struct service_target to = {.log = lines->remote->log, .expected = lines->expected};
-	const int rc = service_append_to(lines->remote->service, &lines->append, &to, batch, take_answer, lines);
+	const struct service_target to = {.log = lines->remote->log,
+	                                  .expected = lines->count > 0 ? SERVICE_AFTER_PREVIOUS : lines->expected};
+	struct flight *const flight = &lines->flights[lines->sent % FLIGHTS_MAX];
+	*flight = (struct flight){.count = count, .is_piece = lines->is_piece};
+	const int rc = service_append_to(lines->remote->service, &flight->append, &to, batch, take_answer, lines);
 	if (rc == -EAGAIN) {
 		lines->waiting_room = true;
 		service_ready(lines->remote->service, advance, lines);
@@ -212,7 +231,8 @@ static bool send_batch(struct lines *lines)
 	lines->failure = rc;
 	if (rc != 0)
 		return false;
-	lines->count = count;
+	lines->count += count;
+	lines->sent++;
 	drop(lines, used);
 	return true;
 }
@@ -261,6 +281,15 @@ static bool stopped(const struct lines *lines)
 	return lines->failure != 0 || lines->status != CLOG_OK || lines->too_long || lines->wrong;
 }
 
+/* Beside other batches, only one that cannot grow any more is worth sending. */
+static bool may_send(const struct lines *lines)
+{
+	if (lines->count == 0)
+		return true;
+	return (lines->at_end || lines->size >= lines->capacity / 2) && lines->sent - lines->answered < FLIGHTS_MAX &&
+	       client_can_chain(lines->remote->clients[0]);
+}
+
 /* Called when something has come about: an answer, input, room. */
 static void advance(void *arg)
 {
@@ -269,7 +298,7 @@ static void advance(void *arg)
 		lines->waiting_room = false;
 	bool more = true;
 	while (more && !stopped(lines)) {
-		const bool sent = lines->count == 0 && !lines->waiting_room && send_batch(lines);
+		const bool sent = may_send(lines) && !lines->waiting_room && send_batch(lines);
 		more = sent || (!stopped(lines) && read_more(lines));
 	}
 	lines->over = lines->count == 0 && (stopped(lines) || (lines->at_end && lines->size == 0));

@@ -13,8 +13,10 @@ struct service_attributes;
 #define APPEND_LINES_COUNT_MAX (16u << 10) /* lines in one batch */
 
 /* Appends each line, its newline included, and the end of the input as it is, in their order. What there is is sent at once,
- * without waiting for more, and what comes meanwhile is the next batch: only one is under way, since several could change their
- * places when a leader dies. Prints "FIRST COUNT" for each row of offsets that the lines got; there is one where nobody else
+ * without waiting for more, and what comes meanwhile is the next batch. Full ones are chained (client_can_chain), so
+ * that the appended lines are always a prefix of the input.
+ *
+ * Prints "FIRST COUNT" for each row of offsets that the lines got; there is one where nobody else
  * appends meanwhile. With `at`, unless that is SERVICE_ANYWHERE, the first line gets that offset and the others those behind
  * it, or the rest is not appended. All get the attributes, which may be NULL. With json each line describes a record
  * (record_json.h). Returns CLOG_OK, or CLOG_FAILED with a sentence that says up to which line they were appended,

@@ -204,6 +204,9 @@ int clog_append(const struct target *target, int argc, char *argv[], struct clog
 		               words.path);
 	if (status != CLOG_OK)
 		return status;
+	struct target appending = *target;
+	appending.early.session = true;
+	target = &appending;
 	if (!words.lines) {
 		status = append_record(target, &words, &input, err);
 		input_close(&input);

@@ -84,9 +84,11 @@ static int get(struct remote *remote, const struct words *words, struct clog_err
 {
 	struct remote_question question = {
 		.read = {.kind = SERVICE_KEY, .log = remote->log, .key = words->key, .fresh = !has(words, BIT(STALE))}};
-	const struct service_read *const read = &question.read;
-	remote_begin(remote, &question);
-	const int rc = remote_await(remote, &question);
+	const struct service_read *const early = early_read(remote, 0);
+	const struct service_read *const read = early != NULL ? early : &question.read;
+	if (early == NULL)
+		remote_begin(remote, &question);
+	const int rc = early != NULL ? early->status : remote_await(remote, &question);
 	int status = CLOG_OK;
 	if (rc != 0)
 		status = rc == -ENOENT ? explain_absence(words, err) : explain(remote, rc, "cannot read the key", err);
@@ -98,7 +100,8 @@ static int get(struct remote *remote, const struct words *words, struct clog_err
 		status = output_print(err, "%" PRIu64 "\n", service_key_tag(read->record.offset, read->record.time_ns));
 	if (status == CLOG_OK && !has(words, BIT(JSON)) && read->data_size > 0)
 		status = output_write(read->data, read->data_size, err);
-	remote_forget(remote, &question);
+	if (early == NULL)
+		remote_forget(remote, &question);
 	return status;
 }
 
@@ -202,6 +205,8 @@ static int change_key(struct remote *remote, const struct words *words, struct s
 	change.log = remote->log;
 	change.key = words->key;
 	change.version = words->version;
+	change.known = early_read(remote, 0);
+	change.to_known = early_read(remote, 1);
 	const int rc = remote_change_key(remote, &change);
 	if (rc != 0)
 		return explain_change(remote, words, &change, rc, err);
@@ -337,6 +342,21 @@ static int read_value(struct words *words, struct clog_error *err)
 	return size > 0 && size <= (ssize_t)sizeof value ? CLOG_OK : CLOG_FAILED;
 }
 
+/* As remote_open. The verb's lookups travel with the first request. */
+static int open_for(struct remote *remote, struct target target, const struct verb *verb, const struct words *words,
+                    struct clog_error *err)
+{
+	const bool needs_value = verb->run == get || verb->run == rename_key || has(words, BIT(APPEND));
+	const struct service_read key = {.kind = needs_value ? SERVICE_KEY : SERVICE_KEY_STAT,
+	                                 .key = words->key,
+	                                 .fresh = !has(words, BIT(STALE))};
+	const struct service_read to = {.kind = SERVICE_KEY_STAT, .key = words->second, .fresh = true};
+	target.early.session = verb->run == put || verb->run == remove_key || verb->run == rename_key;
+	target.early.reads[0] = needs_value || has(words, CONDITIONS) ? &key : NULL;
+	target.early.reads[1] = has(words, BIT(NO_REPLACE)) ? &to : NULL;
+	return remote_open(remote, &target, 1, err);
+}
+
 int clog_key(const struct target *target, int argc, char *argv[], struct clog_error *err)
 {
 	struct words words;
@@ -350,7 +370,7 @@ int clog_key(const struct target *target, int argc, char *argv[], struct clog_er
 		return CLOG_USAGE;
 	int status = verb->run == put && words.second.data == NULL ? read_value(&words, err) : CLOG_OK;
 	if (status == CLOG_OK)
-		status = remote_open(&remote, target, 1, err);
+		status = open_for(&remote, *target, verb, &words, err);
 	if (status != CLOG_OK)
 		return status;
 	topics_hint(&remote, target, TOPICS_KEYED);

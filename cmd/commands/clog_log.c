@@ -153,7 +153,8 @@ static int trim(struct remote *remote, struct service_command *command)
 	const bool listed = find_readers(remote);
 	bool any = false;
 	for (struct service_reader reader = {0};
-	     listed && service_reader_next(remote->service, remote->log, reader.name, &reader); any = true) {
+	     listed && service_reader_next(remote->service, remote->log, reader.name, &reader);) {
+		any = any || reader.offset < command->offset;
 		ids[reader.id % SERVICE_READER_SLOTS] = reader.id;
 		before[reader.id % SERVICE_READER_SLOTS] = reader.skipped;
 	}
@@ -201,7 +202,10 @@ static int explain_spared_keys(const char *name, struct clog_error *err)
 static int change(const struct target *target, struct service_command command, bool to_end, struct clog_error *err)
 {
 	struct remote remote;
-	int status = remote_open(&remote, target, 1, err);
+	struct target asking = *target;
+	asking.early.end = to_end;
+	asking.early.readers = command.kind == SERVICE_TRIM || command.kind == SERVICE_RETAIN;
+	int status = remote_open(&remote, &asking, 1, err);
 	if (status != CLOG_OK)
 		return status;
 	if (command.kind != SERVICE_CREATE_LOG)
@@ -231,7 +235,7 @@ static int change(const struct target *target, struct service_command command, b
 	else if (command.kind == SERVICE_RETAIN)
 		warn_of_lifting(&before, &command);
 	if (rc == 0 && command.kind == SERVICE_RETAIN && before.next_offset > 0) /* a warning may name readers */
-		remote_command(&remote, &(struct service_command){.kind = SERVICE_FIND_READERS, .log = remote.log});
+		find_readers(&remote);
 	const char *const warning = rc == 0 ? service_change_warning(remote.service, &command) : NULL;
 	if (warning != NULL)
 		fprintf(stderr, "clog: %s\n", warning);

@@ -266,6 +266,11 @@ int clog_read(const struct target *target, int argc, char *argv[], struct clog_e
 		                   words.range);
 	if (words.follow && end != READER_END)
 		return clog_refuse(err, "--follow needs an open-ended range, such as 5..");
+	const struct service_read seeks[] = {{.kind = SERVICE_SEEK, .time_ns = words.since_ns},
+	                                     {.kind = SERVICE_SEEK, .time_ns = words.until_ns + 1}};
+	words.target.early = (struct early_plan){
+		.end = end == READER_END,
+		.reads = {words.since_told ? seeks : NULL, words.until_told ? seeks + 1 : NULL}};
 	int status = open_log(&remote, target, err);
 	if (status != CLOG_OK)
 		return status;
@@ -299,6 +304,7 @@ int clog_tail(const struct target *target, int argc, char *argv[], struct clog_e
 	struct remote remote;
 	int status = take_words(&words, target, argc, argv, COMMAND_TAIL, err);
 	target = &words.target;
+	words.target.early.end = true;
 	if (status == CLOG_OK && words.from_told && words.count_told)
 		return clog_refuse(err, "--from and -n cannot be used together");
 	if (status == CLOG_OK)

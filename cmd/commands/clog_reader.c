@@ -459,6 +459,7 @@ int clog_reader(const struct target *target, int argc, char *argv[], struct clog
 	struct target opened = words.target;
 	if (status == CLOG_OK && words.all && opened.log_told)
 		status = clog_refuse(err, "--all cannot be used together with a log name");
+	opened.early.readers = words.command.kind != SERVICE_FIND_READERS;
 	if (words.all)
 		opened.log = NULL; /* --all overrides the variable CLOG_LOG */
 	if (status == CLOG_OK)

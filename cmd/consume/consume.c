@@ -184,7 +184,9 @@ static int hold_or_take(struct jobs_source *source)
 static int consume(struct jobs_source *source)
 {
 	const struct consume_options *options = source->options;
-	int status = remote_open(source->remote, source->target, 1, source->err);
+	struct target target = *source->target;
+	target.early.readers = true;
+	int status = remote_open(source->remote, &target, 1, source->err);
 	if (status != CLOG_OK)
 		return status;
 	topics_hint(source->remote, source->target, TOPICS_READ);

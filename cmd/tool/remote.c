@@ -54,6 +54,7 @@ static int open_clients(struct remote *remote, const struct target *target, size
 		remote->awaited++;
 		client_ready(remote->clients[i], take_ready, remote);
 	}
+	early_begin(remote, target);
 	while (remote->awaited > 0) {
 		if (target->gives_up != NULL && target->gives_up())
 			return -ECANCELED;
@@ -208,6 +209,7 @@ void remote_close_handle(struct remote *remote, uv_handle_t *handle)
 
 void remote_close(struct remote *remote)
 {
+	early_finish(remote);
 	for (size_t i = 0; i < remote->count; i++)
 		client_close(remote->clients[i], take_closed, remote);
 	while (remote->open > 0)
@@ -227,6 +229,8 @@ static void take_answer(struct service_command *command, void *arg)
 int remote_command(struct remote *remote, struct service_command *command)
 {
 	bool done = false;
+	if (early_command(remote, command))
+		return command->status;
 	uv_update_time(&remote->loop);
 	const int status = service_command(remote->service, command, take_answer, &done);
 	if (status != 0)
@@ -320,6 +324,13 @@ int remote_seek(struct remote *remote, uint64_t time_ns, uint64_t *offset, struc
 {
 	struct service_read read = {.kind = SERVICE_SEEK, .log = remote->log, .time_ns = time_ns, .kept = remote->kept};
 	bool done = false;
+	for (size_t i = 0; i < EARLY_READS && !remote->kept; i++) {
+		const struct service_read *const early = early_read(remote, i);
+		if (early != NULL && early->kind == SERVICE_SEEK && early->time_ns == time_ns && early->status == 0) {
+			*offset = early->record.offset;
+			return CLOG_OK;
+		}
+	}
 	int status = service_read(remote->service, &read, take_read, &done);
 	if (status == SERVICE_PENDING)
 		remote_wait(remote, &done);

@@ -2,6 +2,7 @@
 #ifndef CLOG_CMD_TOOL_REMOTE_H
 #define CLOG_CMD_TOOL_REMOTE_H
 
+#include "cmd/tool/early.h"
 #include "cmd/tool/nearby.h"
 #include "service/readers/readers.h"
 
@@ -29,6 +30,7 @@ struct remote {
 	char found[NEARBY_SERVERS_SIZE]; /* the servers, if the target has them searched */
 	bool kept; /* set by the caller: remote_seek and reader_run also see the records that compaction has kept */
 	/* Private. */
+	struct early early;
 	size_t awaited; /* clients that are not ready yet */
 	size_t open;    /* clients that are not closed yet */
 	struct clog_error *err;

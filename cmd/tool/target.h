@@ -3,6 +3,7 @@
 #define CLOG_CMD_TOOL_TARGET_H
 
 #include "client/client.h"
+#include "cmd/tool/early.h"
 
 #include <stdbool.h>
 
@@ -30,6 +31,7 @@ struct target {
 	bool search;            /* no server or credential was given, so clog looks for members on this machine */
 	bool patient;           /* set by a command that waits for a server even where nothing listens */
 	bool (*gives_up)(void); /* asked often during that wait, which fails once this is true; may be NULL */
+	struct early_plan early; /* set by a command that knows its first questions */
 };
 
 /* Gives the value of a variable of the environment, or NULL. */

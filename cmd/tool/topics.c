@@ -117,7 +117,9 @@ void topics_hint(struct remote *remote, const struct target *target, enum topics
 	if (partition > 0 &&
 	    (use == TOPICS_READ || use == TOPICS_STATUS || use == TOPICS_KEYED || use == TOPICS_READERS))
 		return;
-	const uint64_t count = ask_number(remote, topics_request(SERVICE_TOPIC_COUNT, topic, NULL), "partitions");
+	uint64_t count;
+	if (!early_partitions(remote, &count))
+		count = ask_number(remote, topics_request(SERVICE_TOPIC_COUNT, topic, NULL), "partitions");
 	if (count > 1 && use == TOPICS_KEYED)
 		fprintf(stderr,
 		        "clog: this command applies only to partition 0 of the topic '%s'; the other partitions are "

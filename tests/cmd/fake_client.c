@@ -388,3 +388,13 @@ bool client_probe(struct client *client)
 {
 	return false;
 }
+
+bool client_early(struct client *client, bool appends, uint32_t *log)
+{
+	return false;
+}
+
+bool client_can_chain(const struct client *client)
+{
+	return false;
+}
