@@ -46,9 +46,11 @@ folders = {
     'seen_elsewhere': 120,
     'slow_links': 180,
     'stray': 180,
+    'trips': 600,
     'undecided': 120,
   },
   'commands': {
+    'chains': 240,
     'client_attributes': 60,
     'client_failover': 180,
     'clog_bulk': 60,
@@ -117,6 +119,7 @@ folders = {
     'client_keys': 180,
     'erasing': 180,
     'http_compacted': 120,
+    'key_freshness': 180,
     'key_outages': 180,
     'key_requests': 120,
     'key_safety': 120,
@@ -170,6 +173,7 @@ folders = {
     'odd_writes': 120,
     'random_calls': 240,
     'real_text': 120,
+    'remote_streams': 120,
     'sending': 120,
     'several_mounts': 120,
     'shell_habits': 120,
@@ -237,10 +241,11 @@ slow = ['refusals', 'kafka_failover', 'dashboard', 'dashboard_views', 'dashboard
   'grpc_cpp', 'compaction_disks']
 longest = ['kill_under_load', 'kafka_wire', 'local', 'watchers', 'noticed', 'mount_readers', 'clog_readers', 'dashboard',
   'backup_gaps', 'hostile_peers'] # they begin first
+alone = ['trips'] # each step waits until all its processes sleep, which takes long beside other tests
 # Keys, locks and jobs. clogd is the unit's user in these (lib/caller_setting.py), and root in the others.
 callers = ['callers', 'replacing', 'shell_habits', 'unseen_callers',
   'client_keys', 'http_keys', 'key_outages', 'key_requests', 'key_safety', 'key_versions', 'keys_closes', 'mount_keys', 'watched_keys',
-  'random_keys',
+  'key_freshness', 'random_keys',
   'clog_mount_locks', 'grpc_locks', 'lock_reach', 'lost_locks', 'mount_locks',
   'clog_exec', 'due_times', 'exec_input', 'exec_later', 'jobs_network', 'jobs_outage', 'mount_jobs', 'mount_later', 'mount_pending',
   'job_input', 'mount_queue', 'mount_readers', 'mount_settings', 'mount_workers', 'open_jobs', 'redrive', 'waiting_network']
@@ -249,7 +254,7 @@ foreach name, timeout_s : timeouts
     depends: [clog, expired, client_drive, libclog, page_size, kafka_tables],
     suite: ['system'] + (name in quick ? [] : ['long']) + (name in slow ? ['slow'] : [])
       + (name in callers ? ['callers'] : []),
-    timeout: 2 * timeout_s, priority: name in longest ? 1 : 0)
+    timeout: 2 * timeout_s, priority: name in longest + alone ? 1 : 0, is_parallel: name not in alone)
 endforeach
 foreach name : ['first_use', 'mount_parts', 'odd_calls', 'undecided']
   test(name + '_other_log', python, args: ['-B', script_files[name], clogd], env: {'CLOG_TEST_LOG': 'orders'},
@@ -272,6 +277,7 @@ settings = {
   'unseen': {
     'callers': ['Guards'],
     'clog_mount_locks': ['-k', 'are_listed', '-k', 'created_once', '-k', 'a_counter'],
+    'key_freshness': ['Opens'],
     'key_versions': ['-k', 'three_versions', '-k', 'exact_versions', '-k', 'inode_number', '-k', 'a_bind_mount'],
     'keys_closes': [],
     'mount_jobs': [],
