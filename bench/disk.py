@@ -16,13 +16,14 @@ SECTOR_SIZE = 512
 
 
 @contextlib.contextmanager
-def disk_of_its_own():
+def disk_of_its_own(filesystem="ext4"):
     """Temporary folders lie on it; gives its device."""
     with tempfile.TemporaryDirectory(prefix="clog-bench.") as folder:
         mount = folder + "/disk"
         os.mkdir(mount)
         say("truncate", "-s", IMAGE_SIZE, folder + "/image")
-        say("mkfs.ext4", "-q", "-E", "lazy_itable_init=0,lazy_journal_init=0", folder + "/image")
+        eager = ("-E", "lazy_itable_init=0,lazy_journal_init=0") if filesystem == "ext4" else ()
+        say("mkfs." + filesystem, "-q", *eager, folder + "/image")
         say("mount", "-o", "loop", folder + "/image", mount)
         before, tempfile.tempdir = tempfile.tempdir, mount
         try:

@@ -58,7 +58,7 @@ def voters(member):
 def cluster(count, doors=False, tls=True, net=None):
     """Gives so many members that vote, the first one leading; more than one talk by TLS. With doors each one has
     network doors, under TLS, at its grpc and http, and a client's certificates are in the folder client. With a net of
-    network.delayed the members talk over that link."""
+    network.delayed the members talk over that link, and so do clients of gRPC."""
     with contextlib.ExitStack() as stack:
         authority = stack.enter_context(tempfile.TemporaryDirectory(prefix="clog-bench."))
         loopback = f"127.{random.randint(1, 254)}.{random.randint(0, 254)}"
@@ -76,7 +76,11 @@ def cluster(count, doors=False, tls=True, net=None):
             if number > 1:
                 options += ["--join", f"{far}.1:{PORT}"]
             grpc, http = f"{net}.{number}:{GRPC_PORT}", f"{net}.{number}:{HTTP_PORT}"
-            if doors:
+            if doors and net != far:  # at a wildcard address, members direct their clients to the far one
+                port = GRPC_PORT + 100 * int(net.split(".")[1]) + number
+                grpc = f"{far}.{number}:{port}"
+                options += ["--grpc", f"0.0.0.0:{port}", "--http", http]
+            elif doors:
                 options += ["--grpc", grpc, "--http", http]
             if doors and "--kafka" in say(os.environ["CLOGD"], "--help"):  # an older build may be measured beside it
                 options += ["--kafka", f"{net}.{number}:{KAFKA_PORT}"]

@@ -7,7 +7,7 @@ from typing import Any, Iterator
 
 from appends import RECORD_SIZE, Load
 from members import cluster, program, released_clogd, say, shell
-from peers import REDIS_PORT, PeerLoad, redis
+from peers import REDIS_PORT, PeerLoad, answers, redis
 from sites import Row, Site
 
 WORKERS = 64
@@ -16,6 +16,7 @@ SLOW_WORKERS, SLOW_MS = 16, 50
 WAYS = {"grpc": "gRPC, one connection", "grpc-each": "gRPC, a connection each", "take": "`take` at the leader",
         "take-far": "`take` at a follower"}
 FILL = "for i = 1, ARGV[1] do redis.call('XADD', 'log', '*', 'v', ARGV[2]) end"
+cli = functools.partial(say, "redis-cli", "-p", REDIS_PORT)
 
 
 class WorkLoad(Load):
@@ -60,29 +61,50 @@ def jobs_s(way: str, old: bool, site: Site) -> float:
     return float(load.rate())
 
 
+def fill_redis(seconds: float) -> None:
+    """The group, and the records for a turn."""
+    cli("CONFIG", "SET", "auto-aof-rewrite-percentage", 0)  # or it would rewrite what is filled in during a turn
+    cli("DEL", "log")
+    for _ in range(int(RECORDS_A_SECOND * seconds) // 50_000):
+        cli("EVAL", FILL, 0, 50_000, "x" * RECORD_SIZE)
+    cli("XGROUP", "CREATE", "log", "work", 0)
+    PeerLoad().run("redis", REDIS_PORT, RECORD_SIZE, 1, 0.01)  # until a replica has all that
+
+
+def redis_turn(load: Any, seconds: float) -> float:
+    """From the stream's beginning. Gives the load's rate."""
+    cli("XGROUP", "SETID", "log", "work", 0)
+    load.turn("redis-work", REDIS_PORT, RECORD_SIZE, WORKERS, seconds=seconds)
+    return float(load.rate())
+
+
+def with_redis(site: Site) -> None:
+    """All builds share one Redis."""
+    fill(site.start(doors=True), site.seconds)
+    if not answers("redis", REDIS_PORT, RECORD_SIZE, 1, 0.01):
+        site.stack.enter_context(redis(site.folder))
+        fill_redis(site.seconds)
+
+
 def rows() -> Iterator[Row]:
     """While no job waits."""
     for key, way in WAYS.items():
         yield Row(f"jobs-{key}", f"{WORKERS} workers, {way}; 0.4.0", "≥ 0.95", "records/s", with_release,
                   functools.partial(jobs_s, way, False), functools.partial(jobs_s, way, True), has_records=False)
+    yield Row("jobs-redis", f"{WORKERS} workers, {WAYS['grpc-each']}; Redis streams", "≥ 1.2", "records/s", with_redis,
+              functools.partial(jobs_s, WAYS["grpc-each"], False), lambda site: redis_turn(PeerLoad(), site.seconds),
+              has_records=False)
 
 
 def beside_redis(table: Any, members: list[Any], seconds: float, turns: int) -> None:
     """The ways to take records, and Redis."""
     ways = ways_at(members)
     loads = {name: WorkLoad(members) for name in ways}
-    cli = functools.partial(say, "redis-cli", "-p", REDIS_PORT)
     with tempfile.TemporaryDirectory() as folder, redis(folder) as peers:
         other = PeerLoad(peers)
-        cli("CONFIG", "SET", "auto-aof-rewrite-percentage", 0)  # or it would rewrite what is filled in during a turn
-        cli("DEL", "log")
-        for _ in range(int(RECORDS_A_SECOND * seconds) // 50_000):
-            cli("EVAL", FILL, 0, 50_000, "x" * RECORD_SIZE)
-        cli("XGROUP", "CREATE", "log", "work", 0)
-        other.run("redis", REDIS_PORT, RECORD_SIZE, 1, 0.01)  # until a replica has all that
+        fill_redis(seconds)
         for _ in range(turns):
-            cli("XGROUP", "SETID", "log", "work", 0)
-            other.turn("redis-work", REDIS_PORT, RECORD_SIZE, WORKERS, seconds=seconds)
+            redis_turn(other, seconds)
             for name, arguments in ways.items():
                 loads[name].turn(*arguments, seconds=seconds)
     for name, load in [("Redis: XREADGROUP, XACK, always + WAIT 1", other), *loads.items()]:

@@ -13,6 +13,7 @@ from typing import Any, Callable, Iterator
 import compression
 import consumers
 import disk
+import key_writes
 import locks
 import logs
 import network
@@ -46,6 +47,14 @@ def in_memory(site: Site) -> None:
     say("mount", "-t", "tmpfs", "none", tempfile.tempdir)
     site.stack.callback(say, "umount", tempfile.tempdir)
     site.folder = tempfile.tempdir
+    beside_redis(site)
+
+
+def on_loop_device(filesystem: str, site: Site) -> None:
+    """Redis and all builds share one new filesystem with a journal."""
+    if not peers.answers("redis", peers.REDIS_PORT, RECORD_SIZE, 1, 0.01):
+        site.stack.enter_context(disk.disk_of_its_own(filesystem))
+        site.folder = tempfile.mkdtemp()
     beside_redis(site)
 
 
@@ -266,6 +275,19 @@ def on_slow_link(site: Site) -> None:
     site.start(net=site.net)
 
 
+def with_far_client(count: int, site: Site) -> None:
+    """The client is as far from each member as they are from each other."""
+    site.make_text(RECORD_SIZE)
+    site.start(count, doors=True, net=site.stack.enter_context(network.delayed(20, LINK_MBIT_S)))
+
+
+def lines_mbit_s(site: Site) -> float:
+    """From the start of the command to its end."""
+    leader = site.members[0]
+    return 8 * site.speed(f"cat {site.text} | {os.path.dirname(site.clogd)}/clog append --lines "
+                          f"--server {leader.grpc} --tls {leader.client} > /dev/null")
+
+
 def link_mbit_s(site: Site) -> float:
     """Of records that are acknowledged."""
     load = Load()
@@ -278,7 +300,7 @@ def link_mbit_s(site: Site) -> float:
 def rows() -> Iterator[Row]:
     """All of them."""
     bind = functools.partial
-    for kind, what, targets in (("mount", "the mount", (1.15, 3, 3.3)), ("grpc", "gRPC Produce", (1.1, 3.5, 4.5)),
+    for kind, what, targets in (("mount", "the mount", (1.3, 3, 3.3)), ("grpc", "gRPC Produce", (1.15, 3.5, 5)),
                                 ("http", "HTTP POST", (1.3, 2, 2))):
         for count, target in zip((1, 64, 256), targets):
             yield Row(f"{kind}-{count}", f"{what}, {count} in flight; Redis", f"≥ {target}", "records/s", beside_redis,
@@ -286,6 +308,14 @@ def rows() -> Iterator[Row]:
     for count in 1, 64, 256:
         yield Row(f"http-tls-{count}", f"HTTP POST, {count} in flight; Redis with TLS for clients", "", "records/s",
                   beside_redis, bind(records_s, "http", count), bind(redis_tls_s, count))
+    for filesystem, name in ("ext4", "ext4 with its journal"), ("xfs", "XFS"):
+        on_it = bind(on_loop_device, filesystem)
+        for kind, what, goals in (("mount", "the mount", (2.5, 3)), ("grpc", "gRPC Produce", (2, 3.5)),
+                                  ("http", "HTTP POST", (1.3, 2))):
+            for count, target in zip((1, 64), goals):
+                yield Row(f"{filesystem}-{kind}-{count}", f"{what} on {name}, {count} in flight; Redis there",
+                          f"≥ {target}", "records/s", on_it, bind(records_s, kind, count),
+                          bind(records_s, "redis", count))
     for kind, what, target in ("mount", "the mount", 0.8), ("grpc", "gRPC Produce", 0.7):
         yield Row(f"tmpfs-{kind}", f"{what} on tmpfs, 1 in flight; Redis there", f"≥ {target}", "records/s",
                   in_memory, bind(records_s, kind, 1), bind(records_s, "redis", 1))
@@ -319,6 +349,7 @@ def rows() -> Iterator[Row]:
     yield Row("librdkafka", "librdkafka producing into 1,000 partitions; into one", "", "records/s", bind(with_topics),
               bind(by_librdkafka, PARTITIONS), bind(by_librdkafka, 1))
     yield from locks.rows()
+    yield from key_writes.rows()
     yield from queues.rows()
     yield from waiting.rows()
     yield from consumers.rows()
@@ -332,6 +363,9 @@ def rows() -> Iterator[Row]:
                   bind(append_ms, 1, 64), lambda site: network.round_trip_ms(site.net))
         yield Row(f"net{ms}-bulk", f"{LINK_WRITERS} writers of 64 KiB with {ms} ms between members; the link's rate",
                   "≥ 0.9", "Mbit/s", apart(ms), link_mbit_s, lambda _site: LINK_MBIT_S)
+    for count, what in (1, "a lone member"), (3, "the leader and between members"):
+        yield Row(f"net20-lines-{count}", f"`clog append --lines` with 20 ms to {what}; the link's rate", "≥ 0.8",
+                  "Mbit/s", bind(with_far_client, count), lines_mbit_s, lambda _site: LINK_MBIT_S)
     yield Row("net-slow", f"`cat` into `lines` with 20 ms and {SLOW_MBIT_S} Mbit/s between members; the link's rate",
               "", "Mbit/s", on_slow_link, lambda site: 8 * by_cat(site), lambda _site: SLOW_MBIT_S)
 

@@ -144,8 +144,8 @@ static void run_grpc(const struct client_options *options, unsigned count, unsig
 		check(client_open(&client, uv_default_loop(), options, &err), err.text);
 		workers[i].service = client_service(client);
 		client_ready(client, on_ready, NULL);
+		await(1); /* one by one, or their TLS handshakes with the other members would be measured */
 	}
-	await(client_count);
 	if (options->log != NULL)
 		check(service_log_find(workers[0].service, options->log, &log), options->log);
 	for (unsigned i = 0; i < count; i++)
