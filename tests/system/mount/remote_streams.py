@@ -46,6 +46,7 @@ class Pieces(ClusterTest):
     def test_a_piece_does_not_hide_new_records(self):
         self.assertEqual(os.pread(self.file, 4096, len(TEXT) - 100), TEXT[-100:])
         write(self.member.path("a/append"), b"new\n")
+        self.assertEqual(read(self.far + "/a/next"), b"50001\n")  # an open file does not ask the leader itself
         self.assertEqual(os.pread(self.file, 4096, len(TEXT)), b"new\n")
         self.assertEqual(os.pread(self.file, 4096, len(TEXT) - 100), TEXT[-100:] + b"new\n")
 
