@@ -6,6 +6,7 @@
 
 #include "base/auth/auth.h"
 #include "base/observe/observe.h"
+#include "fs/keys/keys.h"
 
 #include <errno.h>
 #include <grp.h>
@@ -205,6 +206,7 @@ static void answered(uv_poll_t *poll, int status, int events)
 	if (!inotify->busy)
 		return;
 	inotify->busy = false;
+	keys_note_touch(inotify->fs, 0);
 	/* Not a failure: a key's node that the kernel has forgotten meanwhile has no watchers. */
 	if (result == -ENOENT && inotify->task.folder == INOTIFY_HIDDEN && node_kind(inotify->task.node) == NODE_KEY)
 		result = 0;

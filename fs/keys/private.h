@@ -92,6 +92,7 @@ struct keys {
 	} last_pages[KEYS_LAST_PAGES]; /* the first page of each log's last listing, indexed by log id */
 	struct visits *visits;
 	struct sightings sightings;
+	uint64_t touched_node, touched_size;         /* see keys_note_touch */
 	struct wait_queue turns;                     /* opens that are to be retried (turns.c), oldest first */
 	TAILQ_HEAD(key_files, key_file) overdue;     /* closed files whose commit awaits a retry, oldest first */
 	TAILQ_HEAD(key_changes, key_change) changes; /* sent and not yet answered, oldest first */

@@ -174,13 +174,15 @@ static bool is_unvisited(const struct key_node *node)
 
 /* Returns an existing node that the lookup can share, or NULL. Prefers the oldest, which has any inotify watchers. */
 static struct key_node *shared_node(const struct fs *fs, fuse_req_t req, uint32_t log,
-                                    const struct service_key_name *name, uint64_t version, uint32_t generation)
+                                    const struct service_key_name *name, const struct key_stamp *stamp,
+                                    uint32_t generation)
 {
 	struct key_node *found = NULL;
 	for (struct key_node *node = NULL; (node = nodes_next(fs, log, keys_key(name), node)) != NULL;)
 		if (node->state.condition == name->version && node->state.list != KEY_TEMPORARY &&
 		    !node->visits.reserved && (LIST_EMPTY(&node->files) || node->visits.generation == generation) &&
-		    (found == NULL || node->state.id < found->state.id) && takes_reader(node, version) &&
+		    (found == NULL || node->state.id < found->state.id) && takes_reader(node, stamp->version) &&
+		    (node->state.id != fs->keys->touched_node || stamp->size == fs->keys->touched_size) &&
 		    (keys_pid(req) != 0 || (LIST_EMPTY(&node->files) && is_unvisited(node))))
 			found = node;
 	return found;
@@ -201,7 +203,7 @@ struct key_node *visits_choose(struct fs *fs, fuse_req_t req, uint32_t log, cons
 	const uint32_t wanted = retries ? wanted_by(fs, req, hash) : 0;
 	const uint32_t generation = wanted != 0 ? wanted - 1 : generation_for(fs, log, keys_key(name), stamp->version);
 	struct key_node *node = retries ? reserved_node(fs, req, hash)
-	                                : shared_node(fs, req, log, name, stamp->version, generation);
+	                                : shared_node(fs, req, log, name, stamp, generation);
 	if (node == NULL || node->state.condition != name->version)
 		node = nodes_add(fs, log, name);
 	if (node == NULL)
