@@ -156,6 +156,8 @@ struct fs {
 	struct inotify *inotify;    /* NULL: watchers get no events */
 	/* inotify_reply, if there is an inotify: sees and may change each entry and attributes that the kernel gets. */
 	void (*before_entry)(fuse_req_t req, struct fuse_entry_param *entry);
+	/* If there is an inotify: makes it call keys_begin_stat soon. False: it runs no tasks now. */
+	bool (*hurry_toucher)(struct fs *fs);
 	struct keys *keys;          /* of keys/ */
 	struct locks *locks;        /* of locks/ */
 	struct pool pools[POOLS_KIND_COUNT];

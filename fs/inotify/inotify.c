@@ -10,6 +10,7 @@
 
 #include <errno.h>
 #include <grp.h>
+#include <inttypes.h>
 #include <pwd.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -63,6 +64,17 @@ void inotify_wake(struct inotify *inotify)
 		return;
 	inotify->dozing = false;
 	timer_set(&inotify->fs->timers, &inotify->timer, inotify->next_ms, begin_round);
+}
+
+static bool hurry(struct fs *fs)
+{
+	if (fs->draining || fs->leaving || fs->over || !settle_done(fs))
+		return false;
+	if (!fs->inotify->busy) {
+		fs->inotify->dozing = false;
+		timer_set(&fs->timers, &fs->inotify->timer, 0, begin_round);
+	}
+	return true;
 }
 
 void inotify_retry(struct watched_log *log)
@@ -146,6 +158,26 @@ static bool next_eviction(struct inotify *inotify)
 	return true;
 }
 
+static bool next_stat(struct inotify *inotify)
+{
+	struct touch *const task = &inotify->task;
+	task->node = keys_begin_stat(inotify->fs);
+	if (task->node == 0)
+		return false;
+	task->folder = INOTIFY_HIDDEN;
+	task->message.call = TOUCHER_STAT;
+	snprintf(task->message.folder, sizeof task->message.folder, TOUCHER_FOLDER);
+	snprintf(task->message.name, sizeof task->message.name, "%" PRIu64, task->node);
+	return true;
+}
+
+/* An open waits for each stat, so those go first. But they take turns with events, which they must not starve. */
+static bool next_task(struct inotify *inotify)
+{
+	return (inotify->task.message.call != TOUCHER_STAT && next_stat(inotify)) || next_event(inotify) ||
+	       next_at_top(inotify) || next_eviction(inotify) || next_stat(inotify);
+}
+
 static void end_round(struct inotify *inotify)
 {
 	const uint64_t now_ms = uv_now(inotify->fs->timers.loop);
@@ -206,7 +238,7 @@ static void answered(uv_poll_t *poll, int status, int events)
 	if (!inotify->busy)
 		return;
 	inotify->busy = false;
-	keys_note_touch(inotify->fs, 0);
+	keys_end_task(inotify->fs);
 	/* Not a failure: a key's node that the kernel has forgotten meanwhile has no watchers. */
 	if (result == -ENOENT && inotify->task.folder == INOTIFY_HIDDEN && node_kind(inotify->task.node) == NODE_KEY)
 		result = 0;
@@ -216,7 +248,7 @@ static void answered(uv_poll_t *poll, int status, int events)
 		result = 0;
 	if (result != 0) {
 		fail(inotify, result);
-	} else {
+	} else if (inotify->task.message.call != TOUCHER_STAT) {
 		inotify->failures = 0;
 		if (inotify->log != NULL)
 			touches_done(inotify->log, &inotify->task);
@@ -264,12 +296,13 @@ static void run(struct inotify *inotify)
 		end_round(inotify);
 		return;
 	}
-	if (!next_event(inotify) && !next_at_top(inotify) && !next_eviction(inotify)) {
+	if (!next_task(inotify)) {
 		end_round(inotify);
 		return;
 	}
 	const int rc = send_task(inotify);
 	if (rc != 0) {
+		keys_end_task(inotify->fs);
 		fail(inotify, rc);
 		end_round(inotify);
 		return;
@@ -316,6 +349,7 @@ void inotify_start(struct fs *fs, bool wanted)
 	if (inotify != NULL) {
 		inotify->fs = fs;
 		fs->before_entry = inotify_reply;
+		fs->hurry_toucher = hurry;
 		inotify->uid = geteuid();
 		snprintf(inotify->task.message.mount, sizeof inotify->task.message.mount, "%s", fs->folder.path);
 		TAILQ_INIT(&inotify->queue);

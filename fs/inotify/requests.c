@@ -106,6 +106,7 @@ static void reply_file(const struct inotify *inotify, fuse_req_t req,
 	}
 	if (of_key) {
 		attr.st_mode |= S_IWUSR;
+		keys_note_touch(inotify->fs, task->node, (uint64_t)attr.st_size);
 		reply(req, task->node, &attr);
 		return;
 	}
@@ -218,11 +219,9 @@ bool inotify_attr(fuse_req_t req, uint64_t node)
 
 bool inotify_setattr(fuse_req_t req, uint64_t node)
 {
-	const struct inotify *const inotify = of_toucher(req);
-	if (inotify != NULL && node_kind(node) == NODE_KEY)
-		keys_note_touch(inotify->fs, node);
 	if (node_kind(node) != NODE_KEYS)
 		return inotify_attr(req, node);
+	const struct inotify *const inotify = of_toucher(req);
 	const bool ours = inotify != NULL && node == inotify->task.node;
 	if (ours && !inotify_attr(req, node))
 		tree_attr(inotify->fs, req, node);

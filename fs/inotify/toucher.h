@@ -24,6 +24,7 @@ enum toucher_call {
 	TOUCHER_WRITE, /* TOUCHER_MODIFY while the file is open for writing, which adds IN_CLOSE_WRITE */
 	TOUCHER_MKDIR,
 	TOUCHER_RMDIR,
+	TOUCHER_STAT, /* raises no event, but gives the kernel the file's size */
 };
 
 static inline bool toucher_is_at_top(enum toucher_call call)

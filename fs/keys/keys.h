@@ -16,6 +16,7 @@
  *     file.c         the state of an open file (file.h)
  *     open.c         opens
  *     turns.c        paces the opens that the kernel has to retry
+ *     sizes.c        makes sure that the kernel has a reader's size
  *     create.c       opens of new names, and O_EXCL
  *     write.c        writes, truncates and renews
  *     lock.c         flock(2)
@@ -63,9 +64,12 @@ uint64_t keys_next_older_node(const struct fs *fs, uint32_t log, struct service_
 /* Like keys_next_node, but without the nodes that the kernel first got with `version` or a later one. */
 uint64_t keys_next_earlier_node(const struct fs *fs, uint32_t log, struct service_bytes key, uint64_t after,
                                 uint64_t version);
-/* Notes that the toucher's setattr of this node gets its answer now; 0: the toucher's call has returned. In between the
- * kernel may at any time cut the node's pages to that answer's size, so lookups of another size avoid the node. */
-void keys_note_touch(struct fs *fs, uint64_t id);
+/* Notes that the toucher gets this size of the node now. */
+void keys_note_touch(struct fs *fs, uint64_t id, uint64_t size);
+/* Returns a node whose open waits for a stat by the toucher, which must be its next task; or 0. */
+uint64_t keys_begin_stat(struct fs *fs);
+/* Notes that the toucher's task has ended or failed, whatever it was. */
+void keys_end_task(struct fs *fs);
 /* Whether inotify watchers know that the key exists, given that they got events for the offsets below `told`. */
 bool keys_is_announced(const struct fs *fs, uint32_t log, struct service_bytes key, uint64_t told);
 /* Notes that inotify watchers know of the key's value or removal at that version (UINT64_MAX: it has no record). */

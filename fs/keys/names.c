@@ -152,8 +152,10 @@ static void stat_read(struct fs *fs, fuse_req_t req, struct key_query *query, in
 	}
 	if (LIST_EMPTY(&node->files)) {
 		node->visits.confirmed = status == 0 && query->read.fresh;
-		if (status == 0 || status == -ENOENT)
+		if (status == 0 || status == -ENOENT) {
+			sizes_note(node, stamp.size);
 			visits_follow(fs, node, &stamp);
+		}
 	}
 	sightings_note(fs, req, query, status);
 	visits_ask(fs, req, node); /* again, since its inode number may have changed during the read */

@@ -246,6 +246,7 @@ int keys_table_create(struct fs *fs)
 	TAILQ_INIT(&fs->keys->changes);
 	TAILQ_INIT(&fs->keys->overdue);
 	TAILQ_INIT(&fs->keys->turns);
+	TAILQ_INIT(&fs->keys->sizings);
 	const int rc = visits_create(fs);
 	if (rc != 0)
 		free(fs->keys);

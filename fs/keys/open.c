@@ -127,9 +127,10 @@ static void enter(struct fs *fs, fuse_req_t req, const struct opening *opening)
 		return;
 	}
 	visits_end(fs, req, node);
+	sizes_note(node, opening->stamp.size);
 	struct key_file *const file = open_begin(fs, req, opening);
 	if (file != NULL)
-		open_reply(fs, req, file, false);
+		sizes_open(fs, req, file);
 }
 
 /* Whether the key is an uncommitted lock file, as a shell opens with `9>`. flock(1) must be able to open it: its lookup

@@ -56,8 +56,10 @@ struct key_node {
 	uint32_t key_size;
 	uid_t owner;           /* the st_uid that the kernel last got, or 0 */
 	bool is_sent;          /* a temporary file whose record is on its way to the cluster */
+	bool is_resized;       /* its size has changed without a lookup, so the kernel may have an old one (sizes.c) */
 	uint64_t removed_end;  /* inotify watchers know that the key's versions below this one are gone */
 	uint64_t born_end;     /* the key's versions below this one are older than the node and its watchers */
+	uint64_t sized_end;    /* 1 + the last version whose open has waited for its size (sizes.c) */
 	struct buffer content; /* of a temporary file; stays after its rename or unlink while it is open */
 	struct pools_charge charge;
 	struct pools_charge slot; /* one of the mount's temporary files, while it is in the list KEY_TEMPORARY */
@@ -92,7 +94,8 @@ struct keys {
 	} last_pages[KEYS_LAST_PAGES]; /* the first page of each log's last listing, indexed by log id */
 	struct visits *visits;
 	struct sightings sightings;
-	uint64_t touched_node, touched_size;         /* see keys_note_touch */
+	uint64_t touched_node, touched_size;         /* what the toucher's current task was told (sizes.c) */
+	struct wait_queue sizings;                   /* opens that wait for the toucher, oldest first */
 	struct wait_queue turns;                     /* opens that are to be retried (turns.c), oldest first */
 	TAILQ_HEAD(key_files, key_file) overdue;     /* closed files whose commit awaits a retry, oldest first */
 	TAILQ_HEAD(key_changes, key_change) changes; /* sent and not yet answered, oldest first */
@@ -305,6 +308,15 @@ void open_reply(struct fs *fs, fuse_req_t req, struct key_file *file, bool creat
 void turns_refuse(struct fs *fs, fuse_req_t req, const struct key_node *node);
 /* Notes the arrival of an open, which ends its thread's turn. */
 void turns_note_open(struct fs *fs, fuse_req_t req, const struct key_node *node);
+
+/* ---- sizes.c ---- */
+
+/* Whether a lookup may give the node this size now. */
+bool sizes_allow(const struct fs *fs, const struct key_node *node, uint64_t size);
+/* Call before a request other than a lookup gives the node this size. */
+void sizes_note(struct key_node *node, uint64_t size);
+/* Answers an open as open_reply does, once the kernel has the file's size. */
+void sizes_open(struct fs *fs, fuse_req_t req, struct key_file *file);
 
 /* ---- create.c ---- */
 

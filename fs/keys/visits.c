@@ -182,7 +182,7 @@ static struct key_node *shared_node(const struct fs *fs, fuse_req_t req, uint32_
 		if (node->state.condition == name->version && node->state.list != KEY_TEMPORARY &&
 		    !node->visits.reserved && (LIST_EMPTY(&node->files) || node->visits.generation == generation) &&
 		    (found == NULL || node->state.id < found->state.id) && takes_reader(node, stamp->version) &&
-		    (node->state.id != fs->keys->touched_node || stamp->size == fs->keys->touched_size) &&
+		    sizes_allow(fs, node, stamp->size) &&
 		    (keys_pid(req) != 0 || (LIST_EMPTY(&node->files) && is_unvisited(node))))
 			found = node;
 	return found;

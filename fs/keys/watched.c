@@ -80,13 +80,6 @@ bool keys_node_attr(const struct fs *fs, uint64_t id, struct stat *attr)
 	return true;
 }
 
-void keys_note_touch(struct fs *fs, uint64_t id)
-{
-	struct stat attr;
-	fs->keys->touched_node = id;
-	fs->keys->touched_size = id != 0 && keys_node_attr(fs, id, &attr) ? (uint64_t)attr.st_size : 0;
-}
-
 bool keys_has_nodes(const struct fs *fs, uint32_t log)
 {
 	for (int list = 0; list < KEY_LIST_COUNT; list++)

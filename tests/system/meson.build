@@ -123,6 +123,7 @@ folders = {
     'key_outages': 180,
     'key_requests': 120,
     'key_safety': 120,
+    'key_sizes': 120,
     'key_versions': 180,
     'keys_closes': 180,
     'mount_keys': 180,
@@ -245,7 +246,7 @@ alone = ['trips'] # each step waits until all its processes sleep, which takes l
 # Keys, locks and jobs. clogd is the unit's user in these (lib/caller_setting.py), and root in the others.
 callers = ['callers', 'replacing', 'shell_habits', 'unseen_callers',
   'client_keys', 'http_keys', 'key_outages', 'key_requests', 'key_safety', 'key_versions', 'keys_closes', 'mount_keys', 'watched_keys',
-  'key_freshness', 'random_keys',
+  'key_freshness', 'key_sizes', 'random_keys',
   'clog_mount_locks', 'grpc_locks', 'lock_reach', 'lost_locks', 'mount_locks',
   'clog_exec', 'due_times', 'exec_input', 'exec_later', 'jobs_network', 'jobs_outage', 'mount_jobs', 'mount_later', 'mount_pending',
   'job_input', 'mount_queue', 'mount_readers', 'mount_settings', 'mount_workers', 'open_jobs', 'redrive', 'waiting_network']
@@ -278,6 +279,7 @@ settings = {
     'callers': ['Guards'],
     'clog_mount_locks': ['-k', 'are_listed', '-k', 'created_once', '-k', 'a_counter'],
     'key_freshness': ['Opens'],
+    'key_sizes': [],
     'key_versions': ['-k', 'three_versions', '-k', 'exact_versions', '-k', 'inode_number', '-k', 'a_bind_mount'],
     'keys_closes': [],
     'mount_jobs': [],

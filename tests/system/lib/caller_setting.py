@@ -20,7 +20,7 @@ import kernel
 DEFAULTS = dict.fromkeys("""
     callers replacing shell_habits ext4
     client_keys http_keys key_outages key_requests key_safety key_versions keys_closes mount_keys watched_keys
-    key_freshness random_keys
+    key_freshness key_sizes random_keys
     clog_mount_locks grpc_locks lock mount_locks
     clog_exec due_times exec_input exec_later jobs_network jobs_outage mount_jobs mount_later mount_pending
     mount_queue mount_readers mount_settings mount_workers open_jobs redrive waiting_network
