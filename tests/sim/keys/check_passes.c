@@ -154,10 +154,13 @@ static void check_self_begun(struct sim *sim, const struct check_log *log, uint6
 	                               excuses_urged(sim, log, EXCUSES_RETAINS)))
 		return;
 	sim->counts.events[SIM_SELF_BEGUN]++;
-	const bool excused = excuses_set_back(sim, log->records[cut - 1].entry) ||
+	const struct check_record *last = &log->records[cut - 1];
+	/* While times stood still, it got that of a clock that had been ahead, which says nothing about its age. */
+	const bool is_from_future = last->time_ns > time_ns && excuses_mistimed(sim, last->entry);
+	const bool excused = is_from_future || excuses_set_back(sim, last->entry) ||
 	                     excuses_urged(sim, log, EXCUSES_FILLING);
 	if (!excuses_urged(sim, log, EXCUSES_NEAR_CAP) && shares_judge(sim, SHARE_PASS_HISTORY, excused) &&
-	    log->records[cut - 1].time_ns + PLAN_HISTORY_MS * MS_NS > time_ns)
+	    last->time_ns + PLAN_HISTORY_MS * MS_NS > time_ns)
 		world_break(&sim->world, "a pass takes the history of log %u too early", id);
 }
 
