@@ -264,17 +264,6 @@ static int create(const struct target *target, const struct words *words, const 
 	return status;
 }
 
-static int list(const struct target *target, bool json, struct clog_error *err)
-{
-	struct remote remote;
-	int status = remote_open(&remote, target, 1, err);
-	if (status != CLOG_OK)
-		return status;
-	status = reader_list(&remote, READER_LIST_QUEUES, json, err);
-	remote_close(&remote);
-	return status;
-}
-
 int clog_queue(const struct target *target, int argc, char *argv[], struct clog_error *err)
 {
 	struct words words = {.keep = true};
@@ -290,6 +279,6 @@ int clog_queue(const struct target *target, int argc, char *argv[], struct clog_
 	if (argc - optind == 2 && strcmp(argv[optind], "create") == 0)
 		return create(target, &words, argv[optind + 1], err);
 	if (argc - optind == 1 && strcmp(argv[optind], "list") == 0 && !words.has_settings)
-		return list(target, words.json, err);
+		return reader_list(target, READER_LIST_QUEUES, words.json, err);
 	return clog_refuse(err, "expected 'create LOG[/READER] [OPTION]...' or 'list [--json]'");
 }

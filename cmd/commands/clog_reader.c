@@ -49,7 +49,7 @@ struct verb {
 	bool since;      /* --since is allowed */
 	/* Parses the arguments before connecting; may be NULL. Returns CLOG_OK, or CLOG_USAGE with a message. */
 	int (*parse)(struct words *words, struct clog_error *err);
-	/* Runs the verb. `reader` is zeroed if the verb takes no reader, or creates it. */
+	/* Runs any verb but `list`. `reader` is zeroed if the verb creates it. */
 	int (*run)(struct remote *remote, struct words *words, const struct service_reader *reader,
 	           struct clog_error *err);
 };
@@ -129,11 +129,6 @@ static int take_delivery(struct words *words, struct clog_error *err)
 }
 
 /* ---- Showing ---- */
-
-static int list(struct remote *remote, struct words *words, const struct service_reader *none, struct clog_error *err)
-{
-	return reader_list(remote, words->all ? READER_LIST_ALL : READER_LIST_LOG, words->json, err);
-}
 
 static int show_delivery(struct remote *remote, struct words *words, const struct service_reader *reader,
                          struct clog_error *err)
@@ -335,7 +330,7 @@ static int redrive(struct remote *remote, struct words *words, const struct serv
 
 /* clang-format off */
 static const struct verb verbs[] = {
-	{"list", "[LOG | --all] [--json]", SERVICE_FIND_READERS, 0, 1, .json = true, .parse = take_log, .run = list},
+	{"list", "[LOG | --all] [--json]", SERVICE_FIND_READERS, 0, 1, .json = true, .parse = take_log},
 	{"create", "[LOG/]NAME [OFFSET | first | end | --since WHEN]", SERVICE_CREATE_READER, 0, 1, .since = true,
 	 .parse = take_place, .run = place},
 	{"move", "[LOG/]NAME OFFSET | first | end | --since WHEN", SERVICE_MOVE_READER, 0, 1, .since = true,
@@ -437,7 +432,7 @@ static int carry_out(struct remote *remote, struct words *words, struct clog_err
 	struct service_command *command = &words->command;
 	struct service_reader reader = {0};
 	const char *const name = command->kind == SERVICE_CREATE_READER ? NULL : command->name;
-	if (command->kind != SERVICE_FIND_READERS && remote_reader(remote, name, &reader, err) != CLOG_OK)
+	if (remote_reader(remote, name, &reader, err) != CLOG_OK)
 		return CLOG_FAILED;
 	command->log = remote->log;
 	command->reader = reader.id;
@@ -459,9 +454,11 @@ int clog_reader(const struct target *target, int argc, char *argv[], struct clog
 	struct target opened = words.target;
 	if (status == CLOG_OK && words.all && opened.log_told)
 		status = clog_refuse(err, "--all cannot be used together with a log name");
-	opened.early.readers = words.command.kind != SERVICE_FIND_READERS;
 	if (words.all)
 		opened.log = NULL; /* --all overrides the variable CLOG_LOG */
+	if (status == CLOG_OK && words.command.kind == SERVICE_FIND_READERS)
+		return reader_list(&opened, words.all ? READER_LIST_ALL : READER_LIST_LOG, words.json, err);
+	opened.early.readers = true;
 	if (status == CLOG_OK)
 		status = remote_open(&remote, &opened, 1, err);
 	if (status != CLOG_OK)

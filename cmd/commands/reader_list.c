@@ -6,6 +6,8 @@
 #include "cmd/tool/clog.h"
 #include "cmd/tool/json_line.h"
 #include "cmd/tool/output.h"
+#include "cmd/tool/target.h"
+#include "cmd/tool/topics.h"
 #include "service/text/reader_text.h"
 
 #include <inttypes.h>
@@ -44,6 +46,19 @@ static void take_page(void *arg, int status, const struct service_log *logs, siz
 	listing->done = true;
 }
 
+static void ask_page(struct client *client, struct listing *listing)
+{
+	listing->status = client_logs_with_readers(client, listing->page, take_page, listing);
+	listing->done = listing->status != 0;
+}
+
+static void ask_first_page(struct client *client, void *arg)
+{
+	struct listing *listing = arg;
+	listing->logs.size = listing->page = 0;
+	ask_page(client, listing);
+}
+
 static int by_name(const void *a, const void *b)
 {
 	return strcmp(((const struct service_log *)a)->name, ((const struct service_log *)b)->name);
@@ -54,12 +69,10 @@ static int find_logs(struct listing *listing)
 	const struct service_log own = remote_log(listing->remote);
 	if (!listing->all)
 		take_page(listing, own.name[0] != '\0' ? 0 : -EIDRM, &own, 1, 0);
-	while (listing->status == 0 && (!listing->done || listing->page != 0)) {
-		listing->done = false;
-		listing->status = client_logs_with_readers(listing->remote->clients[0], listing->page, take_page,
-		                                           listing);
-		if (listing->status == 0)
-			remote_wait(listing->remote, &listing->done);
+	remote_wait(listing->remote, &listing->done);
+	while (listing->status == 0 && listing->page != 0) {
+		ask_page(listing->remote->clients[0], listing);
+		remote_wait(listing->remote, &listing->done);
 	}
 	listing->count = listing->logs.size / sizeof own;
 	if (listing->count > 1)
@@ -212,17 +225,33 @@ static int print(struct listing *listing, struct clog_error *err)
 	return status == CLOG_OK ? output_flush(err) : status;
 }
 
-int reader_list(struct remote *remote, enum reader_list_scope scope, bool json, struct clog_error *err)
+static int list(struct listing *listing, struct clog_error *err)
+{
+	struct remote *const remote = listing->remote;
+	uv_update_time(&remote->loop);
+	int rc = find_logs(listing);
+	if (rc == 0)
+		rc = survey_logs(listing);
+	const int status = rc == 0 ? print(listing, err) : remote_fail(remote, rc, "cannot list the readers", err);
+	if (status == CLOG_OK && listing->all)
+		remote_say_withheld(remote, SERVICE_WITHHELD_READERS);
+	return status;
+}
+
+int reader_list(const struct target *target, enum reader_list_scope scope, bool json, struct clog_error *err)
 {
 	const bool all = scope != READER_LIST_LOG;
-	struct listing listing = {.remote = remote, .all = all, .json = json, .queues = scope == READER_LIST_QUEUES};
-	uv_update_time(&remote->loop);
-	int rc = find_logs(&listing);
-	if (rc == 0)
-		rc = survey_logs(&listing);
-	const int status = rc == 0 ? print(&listing, err) : remote_fail(remote, rc, "cannot list the readers", err);
-	if (status == CLOG_OK && all)
-		remote_say_withheld(remote, SERVICE_WITHHELD_READERS);
+	struct remote remote;
+	struct listing listing = {.remote = &remote, .all = all, .json = json, .queues = scope == READER_LIST_QUEUES};
+	struct target asking = *target;
+	asking.early = (struct early_plan){.ask = all ? ask_first_page : NULL, .arg = &listing};
+	int status = remote_open(&remote, &asking, 1, err);
+	if (status == CLOG_OK) {
+		if (!all)
+			topics_hint(&remote, target, TOPICS_READERS);
+		status = list(&listing, err);
+		remote_close(&remote);
+	}
 	buffer_finish(&listing.logs);
 	return status;
 }

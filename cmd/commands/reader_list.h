@@ -5,12 +5,12 @@
 #include "cmd/tool/remote.h"
 
 enum reader_list_scope {
-	READER_LIST_LOG,    /* the readers of the remote's log */
+	READER_LIST_LOG,    /* the readers of the target's log */
 	READER_LIST_ALL,    /* those of every log that the caller may read, each with its log's name */
 	READER_LIST_QUEUES, /* likewise, but only work queues */
 };
 
-/* Prints readers. Returns CLOG_OK, or CLOG_FAILED with a message. */
-int reader_list(struct remote *remote, enum reader_list_scope scope, bool json, struct clog_error *err);
+/* Connects, and prints readers. Returns CLOG_OK, or another status with a message. */
+int reader_list(const struct target *target, enum reader_list_scope scope, bool json, struct clog_error *err);
 
 #endif

@@ -47,7 +47,10 @@ void early_begin(struct remote *remote, const struct target *target)
 	struct client *const client = remote->clients[0];
 	struct service *const service = client_service(client);
 	uint32_t log = 0;
-	if (!client_early(client, plan->session, &log))
+	const bool is_early = client_early(client, plan->session, &log);
+	if (plan->ask != NULL)
+		plan->ask(client, plan->arg);
+	if (!is_early)
 		return;
 	if (target->log != NULL)
 		ask_partitions(early, client, target->log);

@@ -7,6 +7,7 @@
 
 #include "service/service.h"
 
+struct client;
 struct remote;
 struct target;
 
@@ -19,6 +20,10 @@ struct early_plan {
 	bool end;                                      /* SERVICE_END */
 	bool readers;                                  /* SERVICE_FIND_READERS, without marks or a survey */
 	const struct service_read *reads[EARLY_READS]; /* of one key, or a SERVICE_SEEK; their `log` is ignored */
+	/* Begins a question that changes nothing, and whose answer the command awaits itself. It is called again for
+	 * each new client, after the previous one has answered. */
+	void (*ask)(struct client *client, void *arg);
+	void *arg;
 };
 
 struct early_answer {

@@ -74,9 +74,9 @@ COMMANDS = tuple(command(*case) for case in (
     ("reader holders jobs/r",), ("reader resume jobs/r",),
     ("reader remove jobs/new$n", "clog reader create jobs/new$n"),
     ("topic list",), ("topic show jobs",), ("group list",), ("member list",),
-    ("token list",), ("acl show",), ("compression",),
+    ("token list",), ("acl show",), ("compression",), ("queue list",), ("reader list --all",),
     # These make several requests, one after the other.
-    ("log create new$n --compact", ":", 3), ("queue list", ":", 3),
+    ("log create new$n --compact", ":", 3),
     ("key lock key --log cfg -- true", ":", 4), ("read jobs --reader r -n 1", ":", 6), ("queue create new$n", ":", 13),
 ))
 
