@@ -25,20 +25,26 @@ class Sizes(ClusterTest):
     def setUp(self):
         super().setUp()
         self.far = Keys(self.member.mount, "cfg").create()
-        self.far.put("a", b"old")
+        self.store("a", b"old")
         self.follower = self.members[1]
         self.near = Keys(self.follower.mount, "cfg")
+        self.watcher = self.enterContext(Watcher(self.near.folder, {IN_CLOSE_WRITE: "written"}))
+        self.store("b", b"starts the toucher")
+        self.watcher.wait_for("written b")
+        self.toucher = toucher_of(self.follower.process)
         self.bound = self.member.folder + "/bound"
         open(self.bound, "xb").close()
         subprocess.run(["mount", "--bind", self.near.path("a"), self.bound], check=True)
         self.addCleanup(subprocess.run, ["umount", "--lazy", self.bound], check=True)
-        self.watcher = self.enterContext(Watcher(self.near.folder, {IN_CLOSE_WRITE: "written"}))
-        self.far.put("b", b"starts the toucher")
-        self.watcher.wait_for("written b")
-        self.toucher = toucher_of(self.follower.process)
+
+    def store(self, name, value):
+        """A close alone may commit late."""
+        with open(self.far.path(name), "wb", buffering=0) as file:
+            file.write(value)
+            os.fsync(file.fileno())
 
     def change(self, value):
-        self.far.put("a", value)
+        self.store("a", value)
         self.near.get("b")  # the follower catches up, but does not look at the key
 
     def begin_cat(self):
@@ -63,8 +69,11 @@ class Sizes(ClusterTest):
         self.addCleanup(os.close, sink)
         for path in self.far.path("a"), self.near.path("a"):
             for _ in range(500):
-                with open(path, "rb", buffering=0) as file:
-                    self.assertEqual(os.read(source, os.sendfile(sink, file.fileno(), 0, 1000)), file.read())
+                file = os.open(path, os.O_RDONLY)  # Python's open() calls fstat, which would refresh the size
+                try:
+                    self.assertEqual(os.read(source, os.sendfile(sink, file, 0, 1000)), os.read(file, 1000))
+                finally:
+                    os.close(file)
 
     def test_a_stopped_toucher_holds_nobody_for_ever(self):
         with stopped(self.toucher):
