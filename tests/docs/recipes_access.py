@@ -1,6 +1,7 @@
 """The recipes of docs/operate/access.md, in the page's order: each admits its client, and no further than it says."""
 
 import json
+import os
 import re
 import time
 
@@ -19,10 +20,12 @@ class Access(machines.MachinesTest):
     limit_s = 200
 
     def settle(self):
-        """Waits until all members are healthy and know of the same commits."""
+        """Waits until all members are healthy and have applied the same commits."""
         self.wait_for_health()
         paths = [self.machines[name].path("/mnt/clog/status/commit") for name in MEMBERS]
         until(lambda: len(set(map(member.read, paths))) == 1, 60, "the members agree")
+        for name in MEMBERS:  # a follower applies a commit only after its own sync, which a listing waits for
+            os.listdir(self.machines[name].path("/mnt/clog"))
 
     def admin(self, script, status=0):
         return self.machines["admin"].shell(script, status)
