@@ -364,10 +364,10 @@ bool client_early(struct client *client, bool appends, uint32_t *log)
 {
 	if (client->view.known)
 		return false;
+	if (appends) /* first, so that it is no early task: appends that wait for it report its reason */
+		numbers_open(client);
 	client->early_ms = client_now(client);
 	*log = client->table.name[0] != '\0' ? CLIENT_WATCHED_LOG : SERVICE_DEFAULT_LOG;
-	if (appends)
-		numbers_open(client);
 	return true;
 }
 
@@ -379,6 +379,11 @@ struct service *client_service(struct client *client)
 const char *client_sentence(const struct client *client)
 {
 	return client->binding.replaced ? CLIENT_REPLACED_SENTENCE : client->sentence;
+}
+
+void client_recall(struct client *client, const char *sentence)
+{
+	client_say(client, NULL, sentence);
 }
 
 static void finish_one(struct client *client)

@@ -70,7 +70,8 @@ void client_ready(struct client *client, void (*cb)(void *arg, int status, const
 /* Call just after client_ready, to save round trips: the calls that follow before the loop runs then travel with the
  * request for the state. They are answered after that, and their deadlines count from there. With `appends` the client
  * also opens its session. In SERVICE_END, SERVICE_FIND_READERS and reads other than SERVICE_KEYS, *log stands for the
- * options' log, and an answer replaces it with the real id if the server gives that. False: the state is known. */
+ * options' log, and an answer replaces it with the real id if the server gives that. False: the state is known.
+ * Their refusals may come between any others, so client_sentence has the reason only during their callbacks. */
 bool client_early(struct client *client, bool appends, uint32_t *log);
 /* Whether an append with SERVICE_AFTER_PREVIOUS would be sent now: the previous append is under way, the servers
  * support that condition, and the link has room for another large batch. Otherwise that condition is -EINVAL.
@@ -148,6 +149,8 @@ void client_warn(struct client *client, uint64_t until_s, const char *refusal);
 /* What the last error of a call was about, in a sentence for a person: which server, and what it said. Borrowed until
  * the loop goes on; never NULL. */
 const char *client_sentence(const struct client *client);
+/* Makes a copy of an earlier sentence the current one, for a caller that reports that error only now. */
+void client_recall(struct client *client, const char *sentence);
 /* Ends it: what is under way is answered -ECONNABORTED, or -ESHUTDOWN where it was never sent. Calls done(arg), later,
  * when all is freed. */
 void client_close(struct client *client, void (*done)(void *arg), void *arg);

@@ -240,7 +240,8 @@ struct task {
 	unsigned damaged; /* how many had it and could not read it, or lack the method */
 	bool doubtful;    /* it was sent, and nobody knows what came of it */
 	int error;        /* that the last try ended with */
-	bool is_held;     /* it is early (client_early), and its try has ended before the state was known */
+	bool is_early;    /* it was begun between client_early and the state */
+	bool is_held;     /* after client_early, its try has ended before the state was known */
 };
 
 /* Begins it, with its body set; its deadline is set unless it is there already. */

@@ -43,6 +43,7 @@ void task_begin(struct task *task, struct client *client, const struct task_kind
 	task->doubtful = false;
 	task->error = 0;
 	task->damaged = 0;
+	task->is_early = task->is_early || client->early_ms != 0;
 	if (task->deadline_ms == 0)
 		task->deadline_ms = client_now(client) + client->deadline_ms;
 	add(task);
@@ -125,15 +126,13 @@ static bool lacks_time(const struct task *task)
 	return task->kind->once && task->error == -EAGAIN && now_ms + took_ms >= task->deadline_ms;
 }
 
-void task_ended(struct exchange *exchange)
+/* Finishes the task or tries again, by the outcome of its last try. */
+static void conclude(struct task *task)
 {
-	struct task *task = (struct task *)exchange;
+	struct exchange *exchange = &task->exchange;
 	struct outcome *outcome = &exchange->outcome;
 	const unsigned char *data;
 	size_t size;
-	task->is_held = exchange->client->early_ms != 0;
-	if (task->is_held)
-		return;
 	const bool too_old = exchange->kind->older != NULL && outcome->status == OUTCOME_UNIMPLEMENTED;
 	if (too_old) {
 		outcome->error = -EPROTONOSUPPORT;
@@ -158,6 +157,24 @@ void task_ended(struct exchange *exchange)
 		again(task, outcome->broken && task->wait_ms == 0);
 	else
 		finish(task, settled(task, unknown, error));
+}
+
+void task_ended(struct exchange *exchange)
+{
+	struct task *task = (struct task *)exchange;
+	struct client *client = exchange->client;
+	char before[sizeof client->sentence];
+	task->is_held = client->early_ms != 0;
+	if (task->is_held)
+		return;
+	/* Trouble that may pass, such as the lack of a leader, is true of all calls, and explains their timeouts. */
+	const bool is_private = task->is_early && !exchange->outcome.broken &&
+	                        !task_may_pass(outcome_error(&exchange->outcome));
+	if (is_private)
+		memcpy(before, client->sentence, sizeof before);
+	conclude(task);
+	if (is_private)
+		client_recall(client, before);
 }
 
 void *task_unpack(const struct task *task, const struct ProtobufCMessageDescriptor *descriptor)

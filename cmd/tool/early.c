@@ -8,16 +8,22 @@
 
 /* ---- Asking ---- */
 
+static void take(struct early_answer *answer, int status)
+{
+	answer->has_come = true;
+	if (status != 0)
+		clog_error_set(&answer->failure, status, "%s", client_sentence(answer->client));
+}
+
 static void on_command(struct service_command *command, void *arg)
 {
-	(void)command;
-	((struct early_answer *)arg)->has_come = true;
+	take(arg, command->status);
 }
 
 static void on_read(struct service_read *read, void *arg)
 {
 	struct early_answer *const answer = arg;
-	answer->has_come = true;
+	take(answer, read->status);
 	if (!answer->is_asked) /* the client is being closed */
 		service_read_end(read->service, read);
 }
@@ -47,10 +53,9 @@ void early_begin(struct remote *remote, const struct target *target)
 	struct client *const client = remote->clients[0];
 	struct service *const service = client_service(client);
 	uint32_t log = 0;
-	const bool is_early = client_early(client, plan->session, &log);
-	if (plan->ask != NULL)
+	if (plan->ask != NULL) /* before client_early, so that the reason of its refusal stays */
 		plan->ask(client, plan->arg);
-	if (!is_early)
+	if (!client_early(client, plan->session, &log))
 		return;
 	if (target->log != NULL)
 		ask_partitions(early, client, target->log);
@@ -59,6 +64,7 @@ void early_begin(struct remote *remote, const struct target *target)
 	const bool wanted[EARLY_COMMANDS] = {plan->end, plan->readers};
 	for (size_t i = 0; i < EARLY_COMMANDS; i++) {
 		struct early_answer *const answer = &early->command_answers[i];
+		answer->client = client;
 		answer->is_asked = wanted[i] && service_command(service, &early->commands[i], on_command, answer) == 0;
 	}
 	for (size_t i = 0; i < EARLY_READS; i++) {
@@ -67,6 +73,7 @@ void early_begin(struct remote *remote, const struct target *target)
 			continue;
 		early->reads[i] = *plan->reads[i];
 		early->reads[i].log = log;
+		answer->client = client;
 		answer->is_asked = service_read(service, &early->reads[i], on_read, answer) == SERVICE_PENDING;
 	}
 }
@@ -75,9 +82,12 @@ void early_begin(struct remote *remote, const struct target *target)
 
 static bool await(struct remote *remote, const struct early_answer *answer)
 {
-	if (answer->is_asked)
-		remote_wait(remote, &answer->has_come);
-	return answer->is_asked;
+	if (!answer->is_asked)
+		return false;
+	remote_wait(remote, &answer->has_come);
+	if (answer->failure.code != 0)
+		client_recall(answer->client, answer->failure.text);
+	return true;
 }
 
 bool early_command(struct remote *remote, struct service_command *command)

@@ -5,6 +5,7 @@
 #ifndef CLOG_CMD_TOOL_EARLY_H
 #define CLOG_CMD_TOOL_EARLY_H
 
+#include "base/error/error.h"
 #include "service/service.h"
 
 struct client;
@@ -29,6 +30,8 @@ struct early_plan {
 struct early_answer {
 	bool is_asked;
 	bool has_come;
+	struct client *client;
+	struct clog_error failure; /* with the client's sentence at that time */
 };
 
 /* A part of struct remote. All zero at first. */
@@ -45,6 +48,8 @@ struct early {
 void early_begin(struct remote *remote, const struct target *target);
 /* Frees the answers, just before that client is closed. */
 void early_finish(struct remote *remote);
+
+/* After the next two have given an error, client_sentence has its reason. */
 
 /* If the command was asked early, waits, fills in its answer, and returns true. Each answer is used once. */
 bool early_command(struct remote *remote, struct service_command *command);

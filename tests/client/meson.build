@@ -5,7 +5,8 @@ client_drive = executable('client_drive', 'drive.c', include_directories: root, 
 # The client and servers that are real doors over a log in memory, on one loop.
 far_lib = static_library('far', 'far.c', 'far_service.c', include_directories: root, implicit_include_directories: false,
   dependencies: [client_dep, rpc_dep, proto_dep, nghttp2_dep, error_dep, dependency('cmocka')])
-foreach name, more : {'append': [], 'resend': [], 'read': [], 'locker': [], 'credentials': [tls_dep], 'end': [test_allocation_dep]}
+foreach name, more : {'append': [], 'resend': [], 'read': [], 'early': [], 'locker': [],
+                      'credentials': [tls_dep], 'end': [test_allocation_dep]}
   test('client_' + name, executable('client_' + name + '_test', name + '_test.c', include_directories: root,
     implicit_include_directories: false, link_with: far_lib,
     dependencies: [client_dep, rpc_dep, proto_dep, nghttp2_dep, error_dep, dependency('cmocka')] + more), suite: 'client',

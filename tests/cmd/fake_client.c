@@ -322,6 +322,11 @@ const char *client_sentence(const struct client *client)
 	return "it says so";
 }
 
+void client_recall(struct client *client, const char *sentence)
+{
+	(void)client, (void)sentence;
+}
+
 static void take_closed(uv_handle_t *handle)
 {
 	struct client *const client = handle->data;

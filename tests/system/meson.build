@@ -57,6 +57,7 @@ folders = {
     'clog_client': 180,
     'clog_logs': 120,
     'clog_usage': 120,
+    'early_refusals': 120,
     'input': 120,
     'local': 180,
     'refusals': 120,
