@@ -4,6 +4,7 @@
 #include "service/gate/gate.h"
 
 #include <errno.h>
+#include <string.h>
 
 /* Each of these lets a user see the nodes that are `common` (node.h). */
 static const enum auth_action common_actions[] = {AUTH_PRODUCE, AUTH_READ, AUTH_CONSUME, AUTH_OBSERVE};
@@ -38,12 +39,22 @@ struct auth_principal access_unpack(uint64_t packed)
 	return (struct auth_principal){.kind = AUTH_USER, .uid = (uid_t)packed, .gid = (gid_t)(packed >> 32)};
 }
 
-int access_named(const struct fs *fs, struct auth_principal principal, enum auth_action action, const char *log)
+/* Returns 0 or -EACCES for the outcome of a check, and keeps the sentence of a denial for the answer. */
+static int conclude(struct fs *fs, const struct gate_caller *caller, int status)
+{
+	if (status == 0)
+		return 0;
+	memcpy(fs->explain.denial, caller->refusal, sizeof fs->explain.denial);
+	fs->explain.denied = caller->principal.uid;
+	return -EACCES;
+}
+
+int access_named(struct fs *fs, struct auth_principal principal, enum auth_action action, const char *log)
 {
 	struct gate_caller caller;
 	gate_init(&caller, "mount", fs->service, fs->auth, &principal, NULL);
 	/* Also while the list is not known: EAGAIN would tell a program to poll and try again. */
-	return gate_check(&caller, action, log) != 0 ? -EACCES : 0;
+	return conclude(fs, &caller, gate_check(&caller, action, log));
 }
 
 bool access_any(const struct fs *fs, struct auth_principal principal, const char *log)
@@ -75,7 +86,7 @@ static bool is_withheld(const struct fs *fs, const struct node_type *type, uint3
 	       !S_ISLNK(type->mode);
 }
 
-int access_ask(const struct fs *fs, struct auth_principal principal, uint64_t node, bool change)
+int access_ask(struct fs *fs, struct auth_principal principal, uint64_t node, bool change)
 {
 	const struct node_type *type = node_type(node_kind(node));
 	struct service_log log = {.name = SERVICE_DEFAULT_LOG_NAME};
@@ -83,6 +94,9 @@ int access_ask(const struct fs *fs, struct auth_principal principal, uint64_t no
 		return -EIDRM;
 	if (is_withheld(fs, type, log.id))
 		return -EACCES;
+	/* It shows only the user's own lines, and a user without any right needs them most. */
+	if (!change && node_kind(node) == NODE_ERRORS)
+		return 0;
 	if (!change && type->common && access_any(fs, principal, log.name))
 		return 0;
 	const bool of_all_logs = node_kind(node) == NODE_ROOT || node_kind(node) == NODE_STATUS ||
@@ -105,14 +119,14 @@ bool access_is_revoked(const struct handle *handle)
 	return rc == -EAGAIN ? !auth_name_is_awaited(handle->fs->auth, handle->opener.uid) : rc != 0;
 }
 
-int access_take(const struct fs *fs, struct auth_principal principal, uint64_t node)
+int access_take(struct fs *fs, struct auth_principal principal, uint64_t node)
 {
 	struct gate_caller caller;
 	struct service_log log;
 	if (logs_of(fs, node, &log) != 0)
 		return -ESTALE;
 	gate_init(&caller, "mount", fs->service, fs->auth, &principal, NULL);
-	return gate_take(&caller, log.name) != 0 ? -EACCES : 0;
+	return conclude(fs, &caller, gate_take(&caller, log.name));
 }
 
 void access_worker(const struct handle *handle, struct service_worker *worker)

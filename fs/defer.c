@@ -134,6 +134,7 @@ static void expire(struct wait *wait)
 	struct deferred *deferred = deferred_of(wait);
 	struct fs *fs = wait->fs;
 	if (deferred->is_excess && !fs->stalled) {
+		wait_focus(wait);
 		reply_error(wait_take(wait), refuse_excess(fs, &deferred->write));
 		end(deferred);
 		return;

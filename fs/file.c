@@ -10,7 +10,9 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <inttypes.h>
 #include <linux/fuse.h>
+#include <stdio.h>
 #include <string.h>
 
 /* Links have no operations: tree_link reads them. */
@@ -70,13 +72,19 @@ static void read_follow(struct fs *fs, fuse_req_t req, uint64_t node, size_t siz
 	follow_read(fs, req, size, position, file);
 }
 
+static void name_record(const struct fs *fs, uint64_t node, char name[NAME_MAX + 1])
+{
+	(void)snprintf(name, NAME_MAX + 1, "%" PRIu64, node_log_number(&fs->keep, node));
+}
+
 static const struct file_ops ops_stream = {
 	.asks = stream_asks, .open = open_stream, .read = stream_read, .release = release_stream};
 static const struct file_ops ops_follow = {
 	.asks = follow_asks, .open = follow_open, .read = read_follow, .poll = follow_poll};
 static const struct file_ops ops_part = {
 	.attr = tree_part_attr, .file_attr = parts_attr_for_read, .open = parts_open, .read = parts_read};
-static const struct file_ops ops_record = {.attr = records_attr,
+static const struct file_ops ops_record = {.name = name_record,
+                                           .attr = records_attr,
                                            .xattr = records_xattr,
                                            .list_xattr = records_list_xattr,
                                            .open = records_open,

@@ -15,6 +15,8 @@
 
 #include "fs/private.h"
 
+#include <limits.h>
+
 struct fuse_in_header;
 struct probe_question;
 
@@ -58,6 +60,8 @@ struct file_ops {
 
 	/* ---- Attributes ---- */
 
+	/* Writes the name of a node whose kind has no fixed one, for messages. May be NULL. */
+	void (*name)(const struct fs *fs, uint64_t node, char name[NAME_MAX + 1]);
 	/* Answers getattr, after a check that the node's log and reader exist. NULL: tree_attr answers. */
 	void (*attr)(struct fs *fs, fuse_req_t req, uint64_t node);
 	/* Getattr of an open file, as before a cached read. The opener's rights are checked. NULL: use attr. */

@@ -19,6 +19,7 @@ static void add_names(const struct fs *fs, uint64_t node, enum node_kind kind, c
 {
 	struct service_log log;
 	struct service_reader reader;
+	struct service_member member;
 	const char *name = node_type(kind)->name;
 	if (node_type(kind)->folder > NODE_ROOT)
 		add_names(fs, node, node_type(kind)->folder, path);
@@ -26,6 +27,8 @@ static void add_names(const struct fs *fs, uint64_t node, enum node_kind kind, c
 		name = logs_of(fs, node, &log) == 0 ? log.name : "?";
 	else if (kind == NODE_READER)
 		name = readers_of(fs, node, &reader) == 0 ? reader.name : "?";
+	else if (kind == NODE_MEMBER)
+		name = member_by_id(fs, node_number(node), &member) == 0 ? member.name : "?";
 	else if (kind == NODE_TAKE_JOB || kind == NODE_PENDING_JOB)
 		name = node_type(kind == NODE_TAKE_JOB ? NODE_READER_TAKE : NODE_READER_PENDING)->name;
 	const size_t size = strlen(path);

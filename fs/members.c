@@ -3,7 +3,7 @@
 #include <errno.h>
 #include <string.h>
 
-int member_by_id(struct fs *fs, uint64_t id, struct service_member *member)
+int member_by_id(const struct fs *fs, uint64_t id, struct service_member *member)
 {
 	struct service_member members[SERVICE_MEMBERS_MAX];
 	size_t count = service_members(fs->service, members, SERVICE_MEMBERS_MAX);

@@ -4,7 +4,7 @@ uring_dep = dependency('liburing', include_type: 'system')
 fs_lib = static_library('fs',
   'access.c', 'alias.c', 'caveats.c', 'command.c', 'defer.c', 'file.c', 'handle.c', 'late.c', 'listing.c', 'logs.c', 'members.c',
   'node.c', 'operations.c', 'pools.c', 'presence.c', 'refuse.c', 'reply.c', 'settle.c',
-  'refusals.c', 'submit.c', 'tree.c', 'tree_node.c', 'write.c',
+  'explain.c', 'reasons.c', 'refusals.c', 'submit.c', 'tree.c', 'tree_node.c', 'write.c',
   'core/raw.c', 'core/timer.c', 'core/wait.c',
   'caller/caller.c', 'caller/guess.c', 'caller/questions.c',
   'caller/inquiry.c', 'caller/movers.c', 'caller/probe.c', 'caller/process.c', 'caller/programs.c', 'caller/writers.c',

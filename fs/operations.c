@@ -150,10 +150,14 @@ static void on_statfs(fuse_req_t req, fuse_ino_t node)
 
 static void on_lookup(fuse_req_t req, fuse_ino_t folder, const char *name)
 {
+	const enum node_kind kind = node_find(node_kind(folder), name);
+	fs_of(req)->current.name = name;
 	if (inotify_lookup(req, folder, name) || is_held(req, folder))
 		return;
 	if (node_kind(folder) == NODE_ROOT && service_log_name_flaw(name, strlen(name)) == NULL)
 		presence_lookup(fs_of(req), req, name);
+	else if (kind == NODE_STATUS || kind == NODE_ERRORS) /* for all users: see access_ask */
+		tree_entry(fs_of(req), req, node_id(kind, 0));
 	else if (caller_allowed(req, folder))
 		tree_lookup(fs_of(req), req, folder, name);
 }
@@ -184,6 +188,8 @@ static void on_create(fuse_req_t req, fuse_ino_t folder, const char *name, mode_
 {
 	const uint64_t node = owner_of(req, folder, name);
 	const struct file_ops *const ops = node_ops(fs_of(req), node);
+	fs_of(req)->current.name = name;
+	explain_making(req, folder, name);
 	caveats_note_open(fs_of(req), req, node_kind(folder) == NODE_KEYS);
 	if (has(req, ops->create != NULL) && (skips(req, node, FILE_SKIPS_ONCE_AT_CREATE) || may_take_effect(req)) &&
 	    (skips(req, node, FILE_SKIPS_RIGHT_AT_CREATE) ? is_present(req, node) : caller_may_change(req, node)))
@@ -200,6 +206,7 @@ static void on_unlink(fuse_req_t req, fuse_ino_t folder, const char *name)
 {
 	const uint64_t node = owner_of(req, folder, name);
 	const struct file_ops *const ops = node_ops(fs_of(req), node);
+	fs_of(req)->current.name = name;
 	if (!inotify_unlink(req, folder, name) && may_take_effect(req) && has(req, ops->unlink != NULL) &&
 	    caller_may_change(req, node))
 		ops->unlink(fs_of(req), req, node, name);
@@ -215,6 +222,8 @@ static void on_mkdir(fuse_req_t req, fuse_ino_t folder, const char *name, mode_t
 {
 	const struct file_ops *const ops = node_ops(fs_of(req), folder);
 	(void)mode;
+	fs_of(req)->current.name = name;
+	explain_making(req, folder, name);
 	if (!inotify_mkdir(req, folder, name) && has(req, ops->mkdir != NULL) && may_change_folders(req, folder))
 		ops->mkdir(fs_of(req), req, folder, name);
 }
@@ -223,6 +232,7 @@ static void on_rmdir(fuse_req_t req, fuse_ino_t folder, const char *name)
 {
 	const struct file_ops *const ops = node_ops(fs_of(req), folder);
 	const bool is_fixed = node_find(node_kind(folder), name) != NODE_NONE;
+	fs_of(req)->current.name = name;
 	if (!inotify_rmdir(req, folder, name) && has(req, ops->rmdir != NULL && !is_fixed) &&
 	    may_change_folders(req, folder))
 		ops->rmdir(fs_of(req), req, folder, name);
@@ -232,6 +242,8 @@ static void on_rename(fuse_req_t req, fuse_ino_t folder, const char *name, fuse_
                       unsigned flags)
 {
 	const struct file_ops *const ops = node_ops(fs_of(req), folder);
+	fs_of(req)->current.name = name;
+	explain_making(req, to_folder, to_name);
 	if (ops->rename == NULL || ops != node_ops(fs_of(req), to_folder))
 		reply_error(req, -EPERM);
 	else if (folder != to_folder)
@@ -279,8 +291,15 @@ static void on_listxattr(fuse_req_t req, fuse_ino_t node, size_t size)
 		reply_xattr(req, NULL, 0, size);
 }
 
+/* The kernel, ls and cp try attributes such as security.capability on every file. Their errors need no line. */
+static bool is_probe(const char *name)
+{
+	return strncmp(name, "user.", strlen("user.")) != 0;
+}
+
 static void on_getxattr(fuse_req_t req, fuse_ino_t node, const char *name, size_t size)
 {
+	fs_of(req)->current.is_explained = is_probe(name);
 	if (node_ops(fs_of(req), node)->xattr == NULL)
 		reply_error(req, -ENODATA);
 	else if (skips(req, node, FILE_SKIPS_CALLER_AT_XATTR) || caller_allowed(req, node))
@@ -290,7 +309,8 @@ static void on_getxattr(fuse_req_t req, fuse_ino_t node, const char *name, size_
 static void on_setxattr(fuse_req_t req, fuse_ino_t node, const char *name, const char *value, size_t size, int flags)
 {
 	const struct file_ops *const ops = node_ops(fs_of(req), node);
-	(void)name, (void)value, (void)size, (void)flags;
+	(void)value, (void)size, (void)flags;
+	fs_of(req)->current.is_explained = is_probe(name);
 	if (ops->takes_attributes == NULL || !ops->takes_attributes(fs_of(req), req, node))
 		reply_error(req, -EOPNOTSUPP);
 	else if (caller_may_change(req, node))

@@ -141,13 +141,6 @@ void pools_forget(const struct fs *fs, uid_t uid, int status)
 	pool_reason(&user, status, false, text);
 }
 
-static void note(struct fs *fs, uid_t user, uint64_t node, const char *reason)
-{
-	char path[FS_PATH_SIZE];
-	logs_path(fs, node, path);
-	refusals_note(&fs->refusals, user, path, "%s", reason);
-}
-
 /* Whether an errno of the service always stands for a limit. */
 static bool is_limit(int status)
 {
@@ -158,9 +151,9 @@ void pools_explain(struct fs *fs, struct auth_principal user, uint64_t node, int
 {
 	char text[POOL_REASON_SIZE];
 	if (pools_reason(fs, user, status, text) != NULL)
-		note(fs, user.uid, node, text);
+		explain_note(fs, user.uid, node, NULL, 0, text);
 	else if (status == -EAGAIN || is_limit(status)) /* another process has refused, and sent only the errno */
-		note(fs, user.uid, node, submit_reason(status));
+		explain_note(fs, user.uid, node, NULL, status, submit_reason(status));
 }
 
 void pools_explain_answer(struct fuse_req *req, int status)
@@ -173,8 +166,6 @@ void pools_explain_answer(struct fuse_req *req, int status)
 	const char *const reason = pools_reason(fs, user, status, text);
 	/* A fixed limit has no user to name, so a line that the request already has says it all. */
 	const bool is_fixed = is_limit(status) || status == -ENOSPC;
-	if (is_fixed && fs->refusals.count != fs->current.refusals)
-		return;
-	if (reason != NULL || is_limit(status))
-		note(fs, user.uid, raw_node(req), reason != NULL ? reason : submit_reason(status));
+	if (reason != NULL && !(is_fixed && fs->current.is_explained))
+		explain_note(fs, user.uid, raw_node(req), NULL, 0, reason);
 }

@@ -39,7 +39,7 @@ static void look_up_here(struct fs *fs, fuse_req_t req, const struct settle *set
 	if (service_log_find(fs->service, settle->name, &log) == 0)
 		tree_log_entry(req, log.id);
 	else
-		reply_error(req, service_absence(settle->freshness));
+		reply_refusal_of(req, settle->name, service_absence(settle->freshness), NULL);
 }
 
 /* Used when the leader has not said whether a log of this name exists: refreshes the list of logs and looks the name up
@@ -66,7 +66,7 @@ static void found(struct command *command, fuse_req_t req, int status)
 	else if (req != NULL && status == -EACCES && service_withholds(fs->service, SERVICE_WITHHELD_LOGS))
 		reply_error(req, status); /* the name may be a log that the server hides from this client */
 	else
-		reply_error(req, -ENOENT);
+		reply_refusal_of(req, command->command.name, -ENOENT, NULL);
 }
 
 static int ask_leader(struct fs *fs, fuse_req_t req, const char *name)

@@ -12,6 +12,7 @@
 #include "fs/caller/writers.h"
 #include "fs/caveats.h"
 #include "fs/core/wait.h"
+#include "fs/explain.h"
 #include "fs/files/files.h"
 #include "fs/files/stream_cache.h"
 #include "fs/fs.h"
@@ -161,12 +162,8 @@ struct fs {
 	struct keys *keys;          /* of keys/ */
 	struct locks *locks;        /* of locks/ */
 	struct pool pools[POOLS_KIND_COUNT];
-	/* The request that was last served, or taken from its wait. It is the one that gets an answer next. */
-	struct current {
-		uint64_t node;
-		uid_t uid;
-		uint64_t refusals; /* refusals.count at that time */
-	} current;
+	struct current current;
+	struct explain explain;
 
 	char *joined; /* where lines.c joins a carried line and a write; in use until the service has taken them */
 	size_t joined_capacity;
@@ -192,9 +189,9 @@ uint64_t access_pack(struct auth_principal principal);
 struct auth_principal access_unpack(uint64_t packed);
 /* Returns 0, or -EACCES when the principal may not use the node, or, with change, not write to it, nor make and remove
  * what is in it. -EIDRM when its log is gone. */
-int access_ask(const struct fs *fs, struct auth_principal principal, uint64_t node, bool change);
+int access_ask(struct fs *fs, struct auth_principal principal, uint64_t node, bool change);
 /* The same for an action on the log of a name. */
-int access_named(const struct fs *fs, struct auth_principal principal, enum auth_action action, const char *log);
+int access_named(struct fs *fs, struct auth_principal principal, enum auth_action action, const char *log);
 /* Whether the principal has a right other than admin on that log (NULL: any). No event tells of a refusal. */
 bool access_any(const struct fs *fs, struct auth_principal principal, const char *log);
 /* Whether the principal has that right on the log with this id. No event tells of a refusal. */
@@ -202,7 +199,7 @@ bool access_has(const struct fs *fs, struct auth_principal principal, enum auth_
 /* Whether the opener of a file has lost the right to read it. No event tells of it. */
 bool access_is_revoked(const struct handle *handle);
 /* As access_named, for a take from the reader of the node. */
-int access_take(const struct fs *fs, struct auth_principal principal, uint64_t node);
+int access_take(struct fs *fs, struct auth_principal principal, uint64_t node);
 /* Describes the opener of a file that holds a reader or takes its records. Its pid is in the keep_file. */
 void access_worker(const struct handle *handle, struct service_worker *worker);
 /* A local user as a user of pools (base/pool/pool.h). */
@@ -222,9 +219,14 @@ mode_t access_mode(const struct fs *fs, enum node_kind kind);
 
 /* The errno that programs see for a negative one of the service. */
 int reply_errno(int error);
-/* Answers with an error, or, when it is 0, with success and no more. If a limit has caused the error, the caller's
- * status/errors gets a line. */
+/* Answers with an error, and leaves its cause in the caller's status/errors (explain.h). NULL: the usual cause. */
+void reply_refusal(fuse_req_t req, int error, const char *cause);
+/* The same for a request about a name in a folder, which is forgotten while the request waits. */
+void reply_refusal_of(fuse_req_t req, const char *name, int error, const char *cause);
+/* Passes on an outcome: an error with its usual cause, or, when it is 0, success and no more. */
 void reply_error(fuse_req_t req, int error);
+/* The same without a line: the error repeats one that has its line, or answers the kernel's or our own probe. */
+void reply_quietly(fuse_req_t req, int error);
 /* Answers a lookup, and a question for attributes. */
 void reply_entry(fuse_req_t req, uint64_t node, const struct stat *attr);
 void reply_attr(fuse_req_t req, uint64_t node, const struct stat *attr);
@@ -441,7 +443,7 @@ void presence_lookup(struct fs *fs, fuse_req_t req, const char *name);
 /* ---- members.c ---- */
 
 /* Give a member. -ENOENT when there is none of that id or name. */
-int member_by_id(struct fs *fs, uint64_t id, struct service_member *member);
+int member_by_id(const struct fs *fs, uint64_t id, struct service_member *member);
 int member_by_name(struct fs *fs, const char *name, struct service_member *member);
 
 /* ---- tree_node.c: attributes that need no knowledge of any kind of file ---- */

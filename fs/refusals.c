@@ -4,19 +4,20 @@
 
 #include <errno.h>
 #include <stdarg.h>
+#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
 
-/* Picks the slot for a user's next line: the user's warning with the same subject, or else the user's own oldest line
+/* Picks the slot for a user's next line: the user's line with the same subject, or else the user's own oldest line
  * if at the limit, or else the oldest of all. */
-static size_t choose_slot(const struct refusals *refusals, uid_t user, uint64_t subject)
+static size_t choose_slot(const struct refusals *refusals, uid_t user, uint64_t subject, bool is_miss)
 {
-	size_t oldest = 0;
+	size_t oldest = is_miss ? REFUSALS_MAX : 0;
 	size_t own_oldest = 0;
 	size_t own_count = 0;
-	for (size_t i = 0; i < REFUSALS_MAX; i++) {
+	for (size_t i = oldest; i < (is_miss ? REFUSALS_SLOTS : REFUSALS_MAX); i++) {
 		const uint64_t number = refusals->heads[i].number;
 		if (number < refusals->heads[oldest].number)
 			oldest = i;
@@ -27,7 +28,7 @@ static size_t choose_slot(const struct refusals *refusals, uid_t user, uint64_t 
 		if (own_count++ == 0 || number < refusals->heads[own_oldest].number)
 			own_oldest = i;
 	}
-	return own_count >= REFUSALS_USER_MAX ? own_oldest : oldest;
+	return own_count >= (is_miss ? REFUSALS_USER_MISSES_MAX : REFUSALS_USER_MAX) ? own_oldest : oldest;
 }
 
 /* Appends escaped text to a line of `size` bytes, leaves room for a newline and a NUL, and returns the new size. */
@@ -36,9 +37,9 @@ static size_t add_escaped(char line[static REFUSALS_LINE_SIZE], size_t size, con
 	return size + service_printable_copy(line + size, REFUSALS_LINE_SIZE - 1 - size, text);
 }
 
-void refusals_warn(struct refusals *refusals, uid_t user, uint64_t subject, const char *path, const char *warning)
+static void store(struct refusals *refusals, size_t slot, uid_t user, uint64_t subject, const char *path,
+                  const char *text)
 {
-	const size_t slot = choose_slot(refusals, user, subject);
 	refusals->heads[slot].number = ++refusals->count;
 	refusals->heads[slot].user = user;
 	refusals->heads[slot].subject = subject;
@@ -48,8 +49,25 @@ void refusals_warn(struct refusals *refusals, uid_t user, uint64_t subject, cons
 	size_t size = strftime(line, REFUSALS_LINE_SIZE, "%Y-%m-%dT%H:%M:%SZ ", gmtime_r(&now, &utc));
 	size = add_escaped(line, size, path);
 	size = add_escaped(line, size, ": ");
-	size = add_escaped(line, size, warning);
+	size = add_escaped(line, size, text);
 	memcpy(line + size, "\n", sizeof "\n");
+}
+
+void refusals_warn(struct refusals *refusals, uid_t user, uint64_t subject, const char *path, const char *warning)
+{
+	store(refusals, choose_slot(refusals, user, subject, false), user, subject, path, warning);
+}
+
+void refusals_miss(struct refusals *refusals, uid_t user, uint64_t subject, const char *path, const char *reason)
+{
+	store(refusals, choose_slot(refusals, user, subject, true), user, subject, path, reason);
+}
+
+void refusals_withdraw(struct refusals *refusals, uid_t user, uint64_t subject)
+{
+	for (size_t i = REFUSALS_MAX; i < REFUSALS_SLOTS; i++)
+		if (refusals->heads[i].user == user && refusals->heads[i].subject == subject)
+			refusals->heads[i].number = 0;
 }
 
 void refusals_note(struct refusals *refusals, uid_t user, const char *path, const char *format, ...)
@@ -62,24 +80,24 @@ void refusals_note(struct refusals *refusals, uid_t user, const char *path, cons
 	refusals_warn(refusals, user, 0, path, reason);
 }
 
-/* Returns the slot of the user's first refusal with a sequence number above `after`, or else REFUSALS_MAX. */
+/* Returns the slot of the user's first refusal with a sequence number above `after`, or else REFUSALS_SLOTS. */
 static size_t find_next(const struct refusals *refusals, uid_t user, uint64_t after)
 {
-	size_t next = REFUSALS_MAX;
-	for (size_t i = 0; i < REFUSALS_MAX; i++)
+	size_t next = REFUSALS_SLOTS;
+	for (size_t i = 0; i < REFUSALS_SLOTS; i++)
 		if (refusals->heads[i].user == user && refusals->heads[i].number > after &&
-		    (next == REFUSALS_MAX || refusals->heads[i].number < refusals->heads[next].number))
+		    (next == REFUSALS_SLOTS || refusals->heads[i].number < refusals->heads[next].number))
 			next = i;
 	return next;
 }
 
 int refusals_render(const struct refusals *refusals, uid_t user, char **text, size_t *size)
 {
-	*text = malloc((size_t)REFUSALS_USER_MAX * REFUSALS_LINE_SIZE);
+	*text = malloc((size_t)(REFUSALS_USER_MAX + REFUSALS_USER_MISSES_MAX) * REFUSALS_LINE_SIZE);
 	if (*text == NULL)
 		return -ENOMEM;
 	char *end = *text;
-	for (size_t i = find_next(refusals, user, 0); i < REFUSALS_MAX;
+	for (size_t i = find_next(refusals, user, 0); i < REFUSALS_SLOTS;
 	     i = find_next(refusals, user, refusals->heads[i].number))
 		end = stpcpy(end, refusals->lines[i]);
 	*size = (size_t)(end - *text);

@@ -17,6 +17,8 @@ static void refuse_now(struct fs *fs, const struct write *call, int status)
 /* Refuses to make a name. Its caller may have removed the access list to make room for it. */
 static void refuse_name(fuse_req_t req, fuse_ino_t folder, const char *name)
 {
+	((struct fs *)fuse_req_userdata(req))->current.name = name;
+	explain_making(req, folder, name);
 	const bool is_list = node_kind(folder) == NODE_ROOT && strcmp(name, AUTH_ACL_KEY) == 0;
 	if (!is_list || !acl_restore_before(fuse_req_userdata(req), &(struct write){.req = req}, refuse_now))
 		reply_error(req, -EPERM);
@@ -45,7 +47,7 @@ void refuse_link(fuse_req_t req, fuse_ino_t node, fuse_ino_t folder, const char 
 void refuse_removexattr(fuse_req_t req, fuse_ino_t node, const char *name)
 {
 	(void)node, (void)name;
-	reply_error(req, -ENODATA);
+	reply_quietly(req, -ENODATA);
 }
 
 void refuse_ioctl(fuse_req_t req, fuse_ino_t node, unsigned command, void *arg, struct fuse_file_info *file,

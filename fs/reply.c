@@ -17,12 +17,29 @@ int reply_errno(int error)
 	}
 }
 
+void reply_quietly(fuse_req_t req, int error)
+{
+	if (req != NULL)
+		fuse_reply_err(req, reply_errno(error));
+}
+
+void reply_refusal(fuse_req_t req, int error, const char *cause)
+{
+	if (req != NULL && error != 0)
+		explain_answer(req, error, cause);
+	reply_quietly(req, error);
+}
+
+void reply_refusal_of(fuse_req_t req, const char *name, int error, const char *cause)
+{
+	if (req != NULL && error != 0)
+		((struct fs *)fuse_req_userdata(req))->current.name = name;
+	reply_refusal(req, error, cause);
+}
+
 void reply_error(fuse_req_t req, int error)
 {
-	if (req == NULL)
-		return;
-	pools_explain_answer(req, error);
-	fuse_reply_err(req, reply_errno(error));
+	reply_refusal(req, error, NULL);
 }
 
 void reply_entry(fuse_req_t req, uint64_t node, const struct stat *attr)

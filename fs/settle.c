@@ -95,11 +95,13 @@ static void refreshed(void *arg)
 	struct service_log log;
 	fuse_req_t req = wait_end(&refreshing->wait);
 	refreshing->settle.freshness = refreshing->refresh.freshness;
+	fs->current.name = req != NULL ? refreshing->settle.name : NULL;
 	/* The log was removed. After ESTALE the kernel resolves the path again, and finds a new log of that name. */
 	if (logs_of(fs, refreshing->settle.node, &log) != 0)
 		reply_error(req, -ESTALE);
 	else if (req != NULL)
 		refreshing->settle.again(fs, req, &refreshing->settle);
+	fs->current.name = NULL;
 	free(refreshing);
 }
 

@@ -56,15 +56,15 @@ static void explain(struct fs *fs, const struct handle *handle, int status)
 {
 	struct service_log log;
 	struct service_reader reader;
-	char path[FS_PATH_SIZE], cause[SERVICE_HEALTH_SIZE];
+	char cause[SERVICE_HEALTH_SIZE];
 	if (status == 0 || status == -EAGAIN || logs_of(fs, handle->kept->node, &log) != 0)
 		return;
 	const bool too_old = status == -EPROTONOSUPPORT && node_kind(handle->kept->node) == NODE_DUE_FILE;
 	const char *reason = access_space(fs, handle->opener, status, log.id, cause);
 	if (reason == NULL)
 		reason = too_old ? TOO_OLD : status == -ENODATA ? KEYLESS : submit_reason(status);
-	logs_path(fs, handle->kept->node, path);
-	refusals_note(&fs->refusals, handle->opener.uid, path, "%s", reason);
+	explain_note(fs, handle->opener.uid, handle->kept->node, NULL, status,
+	             reason == submit_reason(status) ? NULL : reason);
 	if ((status != -ENODATA && status != -EDQUOT && status != -ERANGE && !too_old) || !submit_may_explain(fs))
 		return;
 	if (status == -EDQUOT)
@@ -89,6 +89,7 @@ static void append_answered(struct service_append *append, void *arg)
 	struct handle *handle = submit->handle;
 	const int status = append->status;
 	fs->submit_count--;
+	wait_focus(&submit->wait);
 	if (status == 0)
 		fs->appended_ms = uv_now(fs->poll.loop);
 	if (status == -EAGAIN)

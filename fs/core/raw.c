@@ -17,11 +17,13 @@ void raw_serve(struct fs *fs, const struct fuse_buf *request)
 {
 	const void *const outer = fs->at_hand;
 	fs->at_hand = request->mem;
-	fs->current = (struct current){head_of(fs)->nodeid, head_of(fs)->uid, fs->refusals.count};
+	fs->current = (struct current){head_of(fs)->nodeid, head_of(fs)->opcode, head_of(fs)->uid};
+	fs->explain.denial[0] = '\0';
 	if (head_of(fs)->opcode == FUSE_SETLK || head_of(fs)->opcode == FUSE_SETLKW)
 		handshake_note_flock(fs);
 	fuse_session_process_buf(fs->session, request);
 	fs->at_hand = outer;
+	fs->current.name = NULL;
 }
 
 void raw_interrupt(struct fs *fs, uint64_t number)

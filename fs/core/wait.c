@@ -46,12 +46,19 @@ static void check_idle(struct timer *timer)
 		fs->waits.on_idle(fs);
 }
 
+void wait_focus(struct wait *wait)
+{
+	if (wait->req != NULL)
+		wait->fs->current = (struct current){wait->node, wait->opcode, fuse_req_ctx(wait->req)->uid,
+		                                     .focused = wait->req};
+}
+
 fuse_req_t wait_take(struct wait *wait)
 {
 	fuse_req_t req = wait->req;
+	if (req != NULL && wait->fs->current.focused != req)
+		wait_focus(wait);
 	wait->req = NULL;
-	if (req != NULL)
-		wait->fs->current = (struct current){wait->node, fuse_req_ctx(req)->uid, wait->fs->refusals.count};
 	return req;
 }
 
@@ -216,6 +223,8 @@ void wait_attach(struct wait *wait, fuse_req_t req)
 		return;
 	wait->req = req;
 	wait->node = raw_node(req);
+	wait->opcode = wait->node != 0 ? fs->current.opcode : 0;
+	fs->current.focused = NULL;
 	if (!wait->any_signal && !timer_is_set(&fs->waits.watch))
 		timer_tick(&fs->timers, &fs->waits.watch, watch);
 	if ((is_open_ended(wait) || wait->charge.kind == POOLS_PARKED_BYTES) && wait_copy(wait, fs->at_hand) != 0)

@@ -77,6 +77,7 @@ struct wait {
 	struct timer timer;
 	struct pools_charge charge; /* for the copy */
 	uint64_t node;              /* that the request is about */
+	uint32_t opcode;
 	uint64_t check_ms; /* when to check next whether the caller is dying */
 	bool is_signalled;
 	bool is_probed; /* inquiry_renew was called for the caller */
@@ -107,6 +108,8 @@ void wait_set_deadline(struct wait *wait, uint64_t deadline_ms);
 /* Append the wait to a queue of its owner's, and take it out. It also leaves when it ends. */
 void wait_join(struct wait *wait, struct wait_queue *queue);
 void wait_leave(struct wait *wait);
+/* Makes its request the current one (explain.h), so that a line written before wait_take counts as its reason. */
+void wait_focus(struct wait *wait);
 /* Returns the request to answer, and lets the wait go on without it. */
 struct fuse_req *wait_take(struct wait *wait);
 /* The same, but ends the wait. It may have ended already. */

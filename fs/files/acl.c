@@ -108,7 +108,7 @@ void acl_unlink(struct fs *fs, fuse_req_t req)
 		observe_event(OBSERVE_WARNING, "admin_refused", OBSERVE_TEXT("file", AUTH_ACL_KEY),
 		              OBSERVE_NUMBER("size", 0), OBSERVE_NUMBER("uid", user),
 		              OBSERVE_TEXT("reason", CLEANUP_REFUSED));
-		refusals_note(&fs->refusals, user, AUTH_ACL_KEY, CLEANUP_REFUSED);
+		explain_note(fs, user, 0, AUTH_ACL_KEY, 0, CLEANUP_REFUSED);
 		reply_error(req, -EPERM);
 	} else if (remember(fs, req) != 0) {
 		reply_error(req, -ENOMEM);

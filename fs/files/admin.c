@@ -48,12 +48,15 @@ static const char *reason_for(const struct admin_command *admin, int status, cha
 	const char *const reason = service_member_reason(command->kind, status);
 	if (status == -EINVAL && (command->kind == SERVICE_TRIM || command->kind == SERVICE_MOVE_READER))
 		return "the offset is past the end of the log; read the log's 'next' file for the highest valid offset";
+	if (status == -ENOTEMPTY)
+		return "the log is not empty; to delete its records for good, run 'cat next > first' in its folder";
 	return reason != NULL ? reason : service_log_reason(admin->caller.service, command, status, text);
 }
 
-static void note_refusal(const struct admin_command *admin, const char *reason)
+static void note_refusal(const struct admin_command *admin, int status, const char *reason)
 {
-	refusals_note(&admin->fs->refusals, admin->caller.principal.uid, admin->file, "%s", reason);
+	explain_note(admin->fs, admin->caller.principal.uid, 0, admin->file, status == -ENOENT ? 0 : status,
+	             reason != NULL ? reason : submit_reason(status));
 }
 
 static void answered(struct command *command, fuse_req_t req, int status)
@@ -64,7 +67,7 @@ static void answered(struct command *command, fuse_req_t req, int status)
 	                               reason_for(admin, status, sentence)};
 	gate_record(&admin->caller, &command->command, status, &file);
 	if (status != 0 && status != -EAGAIN) /* command.c has explained that */
-		note_refusal(admin, file.reason != NULL ? file.reason : submit_reason(status));
+		note_refusal(admin, status, file.reason);
 	if (status == 0 && command->command.kind == SERVICE_SET && command->command.set.size > 0)
 		acl_note_set(admin->fs, req);
 	const bool creates = command->command.kind == SERVICE_CREATE_LOG;
@@ -81,19 +84,6 @@ static void answered(struct command *command, fuse_req_t req, int status)
 		reply_error(req, -ENOENT);
 	else
 		reply_error(req, status);
-}
-
-/* Names the node in events. */
-static void name_node(struct fs *fs, uint64_t node, char name[static FS_PATH_SIZE])
-{
-	struct service_member member;
-	const char *kind = node_type(node_kind(node))->name;
-	if (node_kind(node) != NODE_MEMBER_ROLE)
-		logs_path(fs, node, name);
-	else if (member_by_id(fs, node_number(node), &member) == 0)
-		snprintf(name, FS_PATH_SIZE, "cluster/%s/%s", member.name, kind);
-	else
-		snprintf(name, FS_PATH_SIZE, "cluster/?/%s", kind);
 }
 
 static struct admin_command *admin_create(struct fs *fs, struct auth_principal principal, size_t list_size)
@@ -115,7 +105,7 @@ static int judge(struct admin_command *admin)
 		              OBSERVE_TEXT("text", admin->text), OBSERVE_NUMBER("uid", admin->caller.principal.uid),
 		              OBSERVE_TEXT("reason", admin->caller.refusal));
 	if (rc != 0)
-		note_refusal(admin, admin->caller.refusal);
+		note_refusal(admin, rc, admin->caller.refusal);
 	return rc == -EAGAIN ? -EACCES : rc;
 }
 
@@ -322,11 +312,9 @@ static void refuse_text(const struct admin_command *admin, bool is_text, const c
 		OBSERVE_TEXT("file", admin->file), OBSERVE_TEXT("text", is_text ? admin->text : "(" NOT_A_TEXT ")"),
 		OBSERVE_NUMBER("uid", user), OBSERVE_TEXT("allowed", allowed), OBSERVE_TEXT("reason", flaw)};
 	observe_event_fields(OBSERVE_WARNING, "admin_refused", fields, is_text && flaw[0] != '\0' ? 5 : 4);
-	if (is_text && flaw[0] == '\0')
-		refusals_note(&admin->fs->refusals, user, admin->file, "invalid value '%s': expected %s", admin->text,
-		              allowed);
-	else
-		note_refusal(admin, is_text ? flaw : NOT_A_TEXT);
+	char plain[REFUSALS_LINE_SIZE];
+	(void)snprintf(plain, sizeof plain, "invalid value '%s': expected %s", admin->text, allowed);
+	note_refusal(admin, -EINVAL, !is_text ? NOT_A_TEXT : flaw[0] != '\0' ? flaw : plain);
 }
 
 /* Makes the command of a text. *made stays NULL after an error, and for a comment. */
@@ -338,7 +326,7 @@ static int compose(struct fs *fs, const struct write *write, const char *data, s
 	struct admin_command *admin = admin_create(fs, handle->opener, 0);
 	if (admin == NULL)
 		return -ENOMEM;
-	name_node(fs, write->node, admin->file);
+	logs_path(fs, write->node, admin->file);
 	admin->command.command.log = node_log(&fs->keep, write->node);
 	bool text = take_text(data, size, admin->text);
 	char words[ADMIN_TEXT_SIZE];

@@ -44,7 +44,7 @@ static void report_refusal(struct fs *fs, uint64_t node, size_t size, uid_t user
 	const char *const name = name_of(fs, node, path);
 	observe_event(OBSERVE_WARNING, "admin_refused", OBSERVE_TEXT("file", name), OBSERVE_NUMBER("size", size),
 	              OBSERVE_NUMBER("uid", user), OBSERVE_TEXT("reason", reason));
-	refusals_note(&fs->refusals, user, name, "%s", reason);
+	explain_note(fs, user, node, name, 0, reason);
 }
 
 /* Refuses a caller that /proc hides, and then returns true. We could not tell whether it was killed halfway through a
@@ -466,7 +466,7 @@ void draft_end(struct fs *fs, fuse_req_t req, const struct fuse_file_info *file,
 		if (draft->refusal == 0)
 			draft_refuse(draft, 0, "clogd crashed while the file was being written");
 		draft->refusal = -EIO; /* fail later closes too: this one may come from a child process */
-		reply_error(req, -EIO);
+		reply_quietly(req, -EIO);
 		return;
 	}
 	const enum guess_end verdict = draft != NULL ? judge(draft, caller(req), file->lock_owner, end) : GUESS_GOES_ON;
@@ -475,7 +475,7 @@ void draft_end(struct fs *fs, fuse_req_t req, const struct fuse_file_info *file,
 		if (draft != NULL && end == DRAFT_CLOSED && node_kind(draft->handle.kept->node) != NODE_ACL &&
 		    caller_process(caller(req)) == draft->writers.opener)
 			draft_settings_opener_closed(draft);
-		reply_error(req, is_dropped && end == DRAFT_SYNCED ? -EIO : 0);
+		reply_quietly(req, is_dropped && end == DRAFT_SYNCED ? -EIO : 0);
 		return;
 	}
 	assert(!draft->spoiled && !draft->lost);

@@ -12,6 +12,7 @@
 
 #include <assert.h>
 #include <errno.h>
+#include <stdio.h>
 #include <string.h>
 
 #define WARN_MS 60000U /* the least time between two due_lacks_zone events */
@@ -38,13 +39,12 @@ static struct handle *create(fuse_req_t req, uint64_t node, struct service_due d
 static void refuse(struct fs *fs, fuse_req_t req, uint64_t folder, const char *name, const char *reason)
 {
 	struct service_log log;
-	char path[FS_PATH_SIZE];
-	logs_path(fs, folder, path);
-	refusals_note(&fs->refusals, fuse_req_ctx(req)->uid, path, "invalid due time '%s': %s", name, reason);
+	char cause[REFUSALS_LINE_SIZE];
+	(void)snprintf(cause, sizeof cause, "invalid due time '%s': %s", name, reason);
 	if (logs_of(fs, folder, &log) == 0 && submit_may_explain(fs))
 		observe_event(OBSERVE_WARNING, "due_refused", OBSERVE_TEXT("log", log.name), OBSERVE_TEXT("due", name),
 		              OBSERVE_NUMBER("uid", fuse_req_ctx(req)->uid), OBSERVE_TEXT("reason", reason));
-	reply_error(req, -EINVAL);
+	reply_refusal_of(req, NULL, -EINVAL, cause);
 }
 
 /* Warns that a date without a zone is UTC. A caller may have a TZ of its own, so status/errors always gets the warning.

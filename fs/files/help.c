@@ -17,7 +17,7 @@ const char help_of_mount[] =
 	"  first         the offset of the oldest record; write an offset to trim the log\n"
 	"  next          the offset that the next record will get\n"
 	"  retention     how much to keep, such as age=7d bytes=10GiB\n"
-	"  keys/         one file for each key\n"
+	"  keys/         one file for each key; reading them by name needs 'compact'\n"
 	"  locks         the keys that are locked with flock, and by whom\n"
 	"  compact       if yes, the log is compacted and keeps the current value of each key\n"
 	"  expire_keys   if yes, retention may also delete a key's current value\n"
@@ -40,5 +40,5 @@ const char help_of_mount[] =
 	"  wake, skip    write the offsets of jobs to run them now (wake) or to give up on them (skip)\n"
 	"\n"
 	"The cluster: cluster/ lists the members, acl is the access list, and status/ has health and metrics.\n"
-	"If a write fails with a bare error such as 'Invalid argument', status/errors has the reason.\n"
+	"If anything fails with a bare error such as 'Operation not permitted', status/errors has the reason.\n"
 	"See docs/reference/mount.md in the manual: /usr/share/doc/clog, or share/doc/clog of the tarball.\n";

@@ -59,7 +59,7 @@ static void look_up(struct command *command, fuse_req_t req, int status)
 	else if (service_reader_find(fs->service, command->command.log, refresh->name, &reader) == 0)
 		readers_reply_entry(req, reader.log, reader.id);
 	else
-		reply_error(req, -ENOENT);
+		reply_refusal_of(req, refresh->name, -ENOENT, NULL);
 }
 
 void readers_lookup(struct fs *fs, fuse_req_t req, uint64_t folder, const char *name)

@@ -141,10 +141,12 @@ void records_lookup(struct fs *fs, fuse_req_t req, uint64_t folder, const char *
 	struct service_log log;
 	uint64_t offset;
 	/* Never an entry that says "none": the kernel would remember it, and miss the record when it comes. */
-	const bool missing = logs_of(fs, folder, &log) != 0 || !records_offset(name, &offset) ||
-	                     offset < log.first_offset || (offset >= log.next_offset && settle_done(fs));
-	if (missing)
-		reply_error(req, -ENOENT);
+	if (logs_of(fs, folder, &log) != 0 || !records_offset(name, &offset))
+		reply_refusal(req, -ENOENT, "a record's name is its offset, without a sign or leading zeros");
+	else if (offset < log.first_offset)
+		reply_refusal(req, -ENOENT, "the record was trimmed");
+	else if (offset >= log.next_offset && settle_done(fs))
+		reply_refusal(req, -ENOENT, "no record at that offset yet");
 	else
 		ask(fs, req, &(struct record_request){.purpose = LOOKUP, .read = {.log = log.id, .offset = offset}});
 }

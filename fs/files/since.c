@@ -2,6 +2,7 @@
 #include "fs/private.h"
 
 #include "base/clock/clock.h"
+#include "base/error/error.h"
 #include "fs/inotify/inotify.h"
 
 #include <errno.h>
@@ -60,10 +61,11 @@ static void seek(struct fs *fs, fuse_req_t req, const struct settle *settle)
 void since_lookup(struct fs *fs, fuse_req_t req, uint64_t folder, const char *name)
 {
 	struct settle settle = {.again = seek, .node = folder};
+	struct clog_error err = {0};
 	const uint64_t now_ns = clock_ns(CLOCK_REALTIME);
 	/* ENOENT and not EINVAL for an invalid time: programs look for .git and the like in every folder. */
-	if (service_parse_when(name, strlen(name), now_ns, &settle.time_ns, NULL) != 0) {
-		reply_error(req, -ENOENT);
+	if (service_parse_when(name, strlen(name), now_ns, &settle.time_ns, &err) != 0) {
+		reply_refusal(req, -ENOENT, err.text);
 		return;
 	}
 	inotify_note_since(fs, folder, name);

@@ -43,8 +43,7 @@ static void answered(struct command *command, fuse_req_t req, int status)
 	                               service_log_reason(fs->service, &command->command, status, reason)};
 	gate_record(&skipping->caller, &command->command, status, &file);
 	if (status != 0 && status != -EAGAIN) /* command.c has explained that */
-		refusals_note(&fs->refusals, skipping->caller.principal.uid, path, "%s",
-		              file.reason != NULL ? file.reason : submit_reason(status));
+		explain_note(fs, skipping->caller.principal.uid, skipping->node, path, status, file.reason);
 	if (status == 0 && req != NULL) {
 		skip_next(fs, req, skipping);
 		return;
@@ -69,8 +68,12 @@ static void skip_next(struct fs *fs, fuse_req_t req, struct skipping *skipping)
 	const int rc = gate_judge(&skipping->caller, &command);
 	struct skip_step *step = rc == 0 ? malloc(sizeof *step) : NULL;
 	if (step == NULL) {
+		reply_refusal(req,
+		              rc == 0         ? -ENOMEM
+		              : rc == -EAGAIN ? -EACCES
+		                              : rc,
+		              rc != 0 ? skipping->caller.refusal : NULL);
 		free(skipping);
-		reply_error(req, rc == 0 ? -ENOMEM : rc == -EAGAIN ? -EACCES : rc);
 		return;
 	}
 	*step = (struct skip_step){.command = {.command = command, .answered = answered}, .skipping = skipping};
@@ -107,9 +110,9 @@ void skip_write(struct fs *fs, const struct write *write)
 	observe_event(OBSERVE_WARNING, "admin_refused", OBSERVE_TEXT("file", path), OBSERVE_NUMBER("size", write->size),
 	              OBSERVE_NUMBER("uid", handle->opener.uid),
 	              OBSERVE_TEXT("allowed", wakes ? ALLOWED ", or 'all'" : ALLOWED), OBSERVE_TEXT("reason", flaw));
-	refusals_note(&fs->refusals, handle->opener.uid, path, "%s; expected %s", flaw,
-	              wakes ? ALLOWED ", or 'all'" : ALLOWED);
+	char cause[REFUSALS_LINE_SIZE];
+	(void)snprintf(cause, sizeof cause, "%s; expected %s", flaw, wakes ? ALLOWED ", or 'all'" : ALLOWED);
 	handle->kept->value = REFUSED;
 	free(skipping);
-	reply_error(write->req, -EINVAL);
+	reply_refusal(write->req, -EINVAL, cause);
 }

@@ -101,7 +101,7 @@ static void reply_file(const struct inotify *inotify, fuse_req_t req,
 	struct stat attr;
 	const bool of_key = node_kind(task->node) == NODE_KEY;
 	if (of_key ? !keys_node_attr(inotify->fs, task->node, &attr) : logs_of(inotify->fs, task->node, &log) != 0) {
-		reply_error(req, -ENOENT);
+		reply_quietly(req, -ENOENT);
 		return;
 	}
 	if (of_key) {
@@ -141,7 +141,7 @@ static void look_up_at_top(struct inotify *inotify, fuse_req_t req)
 	if (task->has_decoy)
 		reply_folder(inotify, req, task->node, reply_entry);
 	else
-		reply_error(req, needed ? -ENOENT : NOT_NOW);
+		reply_quietly(req, needed ? -ENOENT : NOT_NOW);
 }
 
 /* Finds the key's current node for the task. The task's own lookup may make the kernel forget the old one. */
@@ -171,7 +171,7 @@ static void look_up_named(struct inotify *inotify, fuse_req_t req)
 	if (rc == 0)
 		reply_file(inotify, req, reply_entry);
 	else
-		reply_error(req, rc);
+		reply_quietly(req, rc);
 }
 
 bool inotify_lookup(fuse_req_t req, uint64_t folder, const char *name)
@@ -199,7 +199,7 @@ bool inotify_lookup(fuse_req_t req, uint64_t folder, const char *name)
 	else if (node_kind(folder) == NODE_ROOT && service_log_find(fs->service, name, &log) == 0)
 		tree_log_entry(req, log.id);
 	else
-		reply_error(req, NOT_NOW);
+		reply_quietly(req, NOT_NOW);
 	return true;
 }
 
@@ -213,7 +213,7 @@ bool inotify_attr(fuse_req_t req, uint64_t node)
 	else if (node == inotify->task.node)
 		reply_file(inotify, req, reply_attr);
 	else
-		reply_error(req, NOT_NOW);
+		reply_quietly(req, NOT_NOW);
 	return true;
 }
 
@@ -250,7 +250,7 @@ bool inotify_unlink(fuse_req_t req, uint64_t folder, const char *name)
 {
 	const bool ours = of_task(req, TOUCHER_DELETE, folder, name) != NULL;
 	if (ours)
-		reply_error(req, 0);
+		reply_quietly(req, 0);
 	return ours;
 }
 
@@ -259,7 +259,7 @@ static bool refuses_stray(fuse_req_t req)
 {
 	const bool stray = of_toucher(req) != NULL || caller_is_named(fuse_req_ctx(req)->pid, TOUCHER_NAME);
 	if (stray)
-		reply_error(req, -EPERM);
+		reply_quietly(req, -EPERM);
 	return stray;
 }
 
@@ -278,7 +278,7 @@ bool inotify_rmdir(fuse_req_t req, uint64_t folder, const char *name)
 	if (inotify == NULL)
 		return refuses_stray(req);
 	/* ESTALE makes the kernel look the name up again, and that lookup returns the dummy folder. */
-	reply_error(req, inotify->task.has_decoy ? 0 : -ESTALE);
+	reply_quietly(req, inotify->task.has_decoy ? 0 : -ESTALE);
 	return true;
 }
 

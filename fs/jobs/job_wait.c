@@ -270,14 +270,17 @@ void job_changed(struct job *job)
 	/* After a restart, reclaim the records before their lease runs out, even if no request waits. */
 	if (error == 0 && (job_kept(job)->flags & JOB_SHOWN || job->source == &job_pending_source))
 		job->source->prepare(job, false);
+	const struct current outer = job->handle.fs->current;
 	for (struct job_wait *wait = owner_of(TAILQ_FIRST(&job->waits)), *next; wait != NULL; wait = next) {
 		next = owner_of(TAILQ_NEXT(&wait->wait, in_queue));
 		int rc = is_write(wait) && error == -ESHUTDOWN ? 0 : error;
+		wait_focus(&wait->wait);
 		if (rc == 0)
 			rc = is_write(wait) ? answer_write(wait) : answer(wait);
 		if (rc < 0)
 			refuse(wait, rc);
 	}
+	job->handle.fs->current = outer;
 	wake(job);
 	rest_if_idle(job);
 }

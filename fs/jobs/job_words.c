@@ -62,7 +62,7 @@ int job_words_refuse(struct job *job, int error, const char *reason)
 {
 	char path[FS_PATH_SIZE];
 	job_path(job, path);
-	refusals_note(&job->handle.fs->refusals, job->handle.opener.uid, path, "%s", reason);
+	explain_note(job->handle.fs, job->handle.opener.uid, 0, path, error, reason);
 	if (job->refusal_logged)
 		return error;
 	job->refusal_logged = true;
@@ -164,7 +164,8 @@ int job_words_read(struct job *job, const struct write *write, uint64_t *positio
 	}
 	*saying = JOB_SAYS_OK;
 	const int rc = flags & JOB_DECLINED ? -EALREADY : find_progress(job, write, position);
-	return rc == -ENODATA
-	               ? job_words_refuse(job, rc, "nothing to acknowledge; read from this file before writing 'ok'")
-	               : rc;
+	return rc == -ENODATA ? job_words_refuse(job, rc,
+	                                         "nothing to acknowledge; read from this file before writing 'ok', on "
+	                                         "the same descriptor: { handler && echo ok >&0; } <> FILE")
+	                      : rc;
 }

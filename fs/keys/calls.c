@@ -26,7 +26,7 @@ void calls_report(struct fs *fs, uint32_t log, struct service_bytes key, uid_t u
 	              OBSERVE_TEXT("reason", reason));
 	char path[FS_PATH_SIZE];
 	snprintf(path, sizeof path, "%s/keys/%s", folder, name);
-	refusals_note(&fs->refusals, uid, path, "%s", reason);
+	explain_note(fs, uid, node_in(log, NODE_KEYS, 0), path, error, reason);
 }
 
 /* ---- Reads ---- */
@@ -279,6 +279,7 @@ static void finish_attempt(struct fs *fs, struct key_change *change, int status)
 		pools_forget(fs, user, status);
 		wait_set_deadline(&change->wait, timers_next_tick_ms(&fs->timers));
 	} else {
+		wait_focus(&change->wait);
 		pools_explain(fs, access_without_groups(user), node_in(change->change.log, NODE_KEYS, 0), status);
 		end_change(fs, change, -EHOSTUNREACH);
 	}

@@ -134,7 +134,7 @@ void close_commit(struct fs *fs, fuse_req_t req, struct key_file *file, bool lat
 	const bool is_promised = file->life == KEY_PROMISED;
 	key_file_clean(file);
 	if (!is_whole(file) || is_only_here(file)) {
-		reply_error(req, key_file_error(file));
+		reply_quietly(req, key_file_error(file));
 		return;
 	}
 	struct key_change *const change = prepare(fs, req, file, SIZE_MAX);
@@ -224,7 +224,7 @@ static void go_on(struct fs *fs, fuse_req_t req, const struct fuse_file_info *in
 	const enum guess_end verdict = judge(file, keys_pid(req), info->lock_owner, end);
 	const bool tries = verdict == GUESS_MAY_END && !is_only_here(file) && !file->handle.starters.interrupted;
 	if (!tries && (verdict != GUESS_ENDS || !is_whole(file))) {
-		reply_error(req, error_at(file, end));
+		reply_quietly(req, error_at(file, end));
 		return;
 	}
 	overdue_hurry(fs, file->node->state.log);

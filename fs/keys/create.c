@@ -225,8 +225,10 @@ static void created(struct fs *fs, fuse_req_t req, struct key_query *query, int 
 		calls_report(
 			fs, log, keys_key(&query->name), fuse_req_ctx(req)->uid, rc,
 			"without the right 'read', a key can only be replaced as a whole, or locked with flock(1)");
-	if (rc != 0)
-		reply_error(req, rc);
+	if (kind == TEMPORARY_PROBE)
+		reply_quietly(req, rc);
+	else if (rc != 0)
+		names_refuse(req, &query->name, rc, NULL);
 	else
 		begin(fs, req, query, &opening, kind, exclusive);
 }

@@ -128,7 +128,7 @@ static void committed(struct fs *fs, fuse_req_t req, struct key_query *query, in
 	}
 	if (query->number & LOCK_UN)
 		locks_unlock(&file->handle);
-	reply_error(req, key_file_error(file));
+	reply_quietly(req, key_file_error(file));
 }
 
 void lock_key(struct fs *fs, fuse_req_t req, const struct fuse_file_info *info, int operation)

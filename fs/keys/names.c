@@ -3,6 +3,7 @@
  * The kernel caches neither. A lookup asks the leader, unless its caller is listing the folder (folder.c). Without a
  * leader it finds the last known keys, and fails for other names. */
 #include "fs/keys/private.h"
+#include "fs/reasons.h"
 
 #include <errno.h>
 
@@ -205,6 +206,26 @@ static void reply_version(struct fs *fs, fuse_req_t req, uint32_t log, const str
 	reply_node(fs, req, node, NULL);
 }
 
+void names_refuse(fuse_req_t req, const struct service_key_name *name, int error, const char *cause)
+{
+	char text[SERVICE_KEY_NAME_MAX + 1];
+	service_key_name_print(keys_key(name), text);
+	reply_refusal_of(req, text, error, cause);
+}
+
+const char *names_why_hidden(const struct fs *fs, struct auth_principal caller, uint32_t log,
+                             const struct service_key_name *name)
+{
+	struct service_log known;
+	if (name->version != SERVICE_VERSION_ANY)
+		return "a name with @VERSION can only be written; use the plain name, or %40 for an @ in the key";
+	if (service_log(fs->service, log, &known) == 0 && !known.compact)
+		return "the log is not compacted, so a file written to keys/ becomes a record in records/, and cannot "
+		       "be read by name; " REASONS_NEW_LOG;
+	return names_may_consume(fs, caller, log) ? NULL
+	                                          : "seeing a key needs the right 'read'; ask an administrator for it";
+}
+
 /* Answers a failed lookup. If the mount's mode forbids the user to create files, the kernel refuses flock(1)'s open
  * without sending a create. So this is the only chance to tell a user who may lock why that fails. */
 static void reply_missing(struct fs *fs, fuse_req_t req, uint32_t log, const struct service_key_name *name, int error)
@@ -213,11 +234,11 @@ static void reply_missing(struct fs *fs, fuse_req_t req, uint32_t log, const str
 	const mode_t write_bit = caller.gid == fs->auth->group ? S_IWGRP : S_IWOTH;
 	if (!(access_mode(fs, NODE_KEYS) & write_bit) && !access_has(fs, caller, AUTH_PRODUCE, log) &&
 	    access_has(fs, caller, AUTH_CONSUME, log))
-		locks_note(
-			fs, caller.uid, log, keys_key(name),
-			"no such key; flock(1) cannot create it, since the mount's --mode gives this user no right to "
-			"write; use 'clog key lock'");
-	reply_error(req, error);
+		names_refuse(req, name, error,
+		             "no such key; flock(1) cannot create it, since the mount's --mode gives this user no "
+		             "right to write; use 'clog key lock'");
+	else
+		names_refuse(req, name, error, names_why_hidden(fs, caller, log, name));
 }
 
 /* Answers the lookup of a key that is absent, or `hidden` from the caller. A caller that is writing the name, or has
@@ -248,7 +269,7 @@ static void looked_up(struct fs *fs, fuse_req_t req, struct key_query *query, in
 	else if (status == -ENOENT || keys_is_blind(status))
 		reply_absent(fs, req, log, &query->name, status != -ENOENT);
 	else
-		reply_error(req, status);
+		names_refuse(req, &query->name, status, NULL);
 }
 
 void names_ask(struct fs *fs, fuse_req_t req, uint32_t log, const struct service_key_name *name)

@@ -109,13 +109,13 @@ void open_prepare(struct fs *fs, fuse_req_t req, uint32_t log, struct key_query 
 
 /* ---- Opening a node ---- */
 
-static void refuse(struct fs *fs, fuse_req_t req, struct key_node *node, int error)
+static void refuse(struct fs *fs, fuse_req_t req, struct key_node *node, int error, const char *cause)
 {
 	if (error == -ESTALE)
 		visits_retry(fs, req);
 	else
 		visits_end(fs, req, node);
-	reply_error(req, error);
+	reply_refusal(req, error, cause);
 }
 
 static void enter(struct fs *fs, fuse_req_t req, const struct opening *opening)
@@ -155,7 +155,8 @@ static void opened(struct fs *fs, fuse_req_t req, struct key_query *query, int s
 	if (rc == 0)
 		enter(fs, req, &opening);
 	else
-		refuse(fs, req, opening.node, rc);
+		refuse(fs, req, opening.node, rc,
+		       rc == -ENOENT ? names_why_hidden(fs, access_caller(req), query->read.log, &query->name) : NULL);
 }
 
 /* Returns the file being written that an open of /dev/stdout or /proc/PID/fd refers to, or NULL. Unrelated processes
@@ -199,7 +200,7 @@ void open_key(struct fs *fs, fuse_req_t req, uint64_t id, struct fuse_file_info 
 	                      question.name.version == SERVICE_VERSION_ANY;
 	open_prepare(fs, req, node->state.log, &question);
 	if (rc != 0)
-		refuse(fs, req, node, rc);
+		refuse(fs, req, node, rc, NULL);
 	else if (draft != NULL)
 		reopen(fs, req, draft, info->flags);
 	else if (replaces || node->state.list == KEY_TEMPORARY)

@@ -29,7 +29,8 @@ static bool parses(struct fs *fs, fuse_req_t req, uint64_t folder, const char *t
 	if (rc == -EINVAL)
 		calls_report(fs, node_log(&fs->keep, folder), (struct service_bytes){text, (uint32_t)strlen(text)},
 		             fuse_req_ctx(req)->uid, rc,
-		             "invalid condition in the file name: expected KEY@VERSION or KEY@none");
+		             "invalid condition in the file name: expected KEY@VERSION or KEY@none; write an @ in a "
+		             "key as %40");
 	return passes(req, rc);
 }
 
@@ -55,12 +56,22 @@ static void on_lookup(struct fs *fs, fuse_req_t req, uint64_t folder, const char
 		names_lookup(fs, req, node_log(&fs->keep, folder), &name);
 }
 
+/* As explain_making, for the key's plain name, which is the one that its failed lookup has reported. */
+static void note_making(fuse_req_t req, uint64_t folder, const struct service_key_name *name)
+{
+	char text[SERVICE_KEY_NAME_MAX + 1];
+	service_key_name_print(keys_key(name), text);
+	explain_making(req, folder, text);
+}
+
 static void on_create(struct fs *fs, fuse_req_t req, uint64_t folder, const char *text, mode_t mode,
                       struct fuse_file_info *info)
 {
 	struct service_key_name name;
-	if (parses(fs, req, folder, text, &name))
-		create_key(fs, req, folder, &name, mode, info);
+	if (!parses(fs, req, folder, text, &name))
+		return;
+	note_making(req, folder, &name);
+	create_key(fs, req, folder, &name, mode, info);
 }
 
 static void on_unlink(struct fs *fs, fuse_req_t req, uint64_t folder, const char *text)
@@ -74,8 +85,10 @@ static void on_rename(struct fs *fs, fuse_req_t req, uint64_t folder, const char
                       bool replaces)
 {
 	struct service_key_name name, to;
-	if (parses(fs, req, folder, text, &name) && parses(fs, req, folder, to_text, &to))
-		move_rename(fs, req, node_log(&fs->keep, folder), &name, &to, replaces);
+	if (!parses(fs, req, folder, text, &name) || !parses(fs, req, folder, to_text, &to))
+		return;
+	note_making(req, folder, &to);
+	move_rename(fs, req, node_log(&fs->keep, folder), &name, &to, replaces);
 }
 
 static void on_folder_setattr(struct fs *fs, fuse_req_t req, uint64_t id, const struct stat *attr, int set,
@@ -106,6 +119,13 @@ static bool key_asks(const struct fs *fs, const struct fuse_in_header *head, str
 		                         open_writes((int)((const struct fuse_open_in *)(head + 1))->flags));
 	const struct handle *const handle = head->opcode == FUSE_FLUSH ? inquiry_handle(fs, head) : NULL;
 	return handle != NULL && close_asks((const struct key_file *)handle, question);
+}
+
+static void on_name(const struct fs *fs, uint64_t id, char name[NAME_MAX + 1])
+{
+	const struct key_node *const node = nodes_find(fs, id);
+	if (node != NULL)
+		service_key_name_print((struct service_bytes){node->key, node->key_size}, name);
 }
 
 static void on_forget(struct fs *fs, uint64_t id, uint64_t count)
@@ -262,6 +282,7 @@ const struct file_ops ops_key = {.looked_up = keys_count_lookup,
                                           FILE_SKIPS_CHECKS_AT_ATTR | FILE_SKIPS_CALLER_AT_XATTR,
                                  .asks = key_asks,
                                  .forget = on_forget,
+                                 .name = on_name,
                                  .attr = on_attr,
                                  .file_attr = on_file_attr,
                                  .setattr = on_setattr,

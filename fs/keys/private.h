@@ -252,6 +252,11 @@ uint64_t names_ino(uint64_t hash, uint32_t generation);
  * kernel has processed the new attributes. So each file that is open for writing remembers the last two. */
 void names_note_ino(const struct key_node *node);
 void names_lookup(struct fs *fs, fuse_req_t req, uint32_t log, const struct service_key_name *name);
+/* Why the caller does not find a key that may well have been written; or NULL. */
+const char *names_why_hidden(const struct fs *fs, struct auth_principal caller, uint32_t log,
+                             const struct service_key_name *name);
+/* As reply_refusal_of, for the name of a key. */
+void names_refuse(fuse_req_t req, const struct service_key_name *name, int error, const char *cause);
 /* The two ways to finish that lookup: ask the leader, or answer with a version from a listing. */
 void names_ask(struct fs *fs, fuse_req_t req, uint32_t log, const struct service_key_name *name);
 void names_reply_listed(struct fs *fs, fuse_req_t req, uint32_t log, const struct service_key_name *name,

@@ -19,7 +19,7 @@ void write_key(struct fs *fs, const struct write *write)
 		key_file_fail(file, -EFBIG, "a write was cut short by the program's file size limit (ulimit -f)");
 	const int rc = key_file_resize(file, end > content->size ? end : content->size);
 	if (rc != 0) {
-		reply_error(write->req, rc);
+		(key_file_has_failed(file) ? reply_quietly : reply_error)(write->req, rc);
 		return;
 	}
 	if (write->size > 0)

@@ -41,7 +41,7 @@ void locks_note(struct fs *fs, uid_t user, uint32_t log, struct service_bytes ke
 	char path[FS_PATH_SIZE];
 	label_key(fs, log, key, &label);
 	(void)snprintf(path, sizeof path, "%s/keys/%s", label.log.name, label.key);
-	refusals_note(&fs->refusals, user, path, "%s", reason);
+	explain_note(fs, user, 0, path, 0, reason);
 }
 
 static void tell_user(const struct lock *lock, const char *problem, const char *cause)
@@ -108,6 +108,8 @@ static void refuse(struct lock *lock, int status)
 	}
 	if (status == -EHOSTUNREACH)
 		refuse_followers(lock);
+	if (lock->call != NULL)
+		wait_focus(&lock->call->wait);
 	if (status == -EACCES)
 		tell_user(lock, "the server refused this mount", NEEDS_RIGHT);
 	if (status == -EOVERFLOW) {

@@ -50,6 +50,8 @@ static void decide(struct lock *lock, int status)
 {
 	struct lock_call *const call = lock->call;
 	call->req = wait_end(&call->wait);
+	call->current = lock->fs->current;
+	call->current.name = NULL;
 	call->status = status;
 	call->lock = NULL;
 	lock->call = NULL;
@@ -201,6 +203,7 @@ static void advance(struct lock_name *name)
 
 static void answer(struct fs *fs, struct lock_call *call)
 {
+	fs->current = call->current;
 	call->answered(fs, call->req, call->handle, call->status);
 	if (call->handle != NULL)
 		handle_destroy(call->handle);

@@ -44,6 +44,7 @@ struct lock_call {
 	void (*answered)(struct fs *fs, fuse_req_t req, struct handle *owner, int status);
 	bool waits;
 	fuse_req_t req; /* taken from `wait` when the request is granted or refused */
+	struct current current; /* as of then, since several requests may be decided before one is answered */
 	int status;
 };
 

@@ -62,6 +62,20 @@ static void a_flood_of_one_user_replaces_only_their_own(void **state)
 	assert_string_equal(lines_of(1), "a: first\n");
 }
 
+static void misses_replace_only_misses_and_can_be_withdrawn(void **state)
+{
+	refusals_note(&refusals, 1, "a", "refused");
+	for (uid_t user = 2; user <= 2 + REFUSALS_MISSES_MAX; user++)
+		refusals_miss(&refusals, user, 1, "f", "missed");
+	assert_string_equal(lines_of(2), "");
+	assert_string_equal(lines_of(3), "f: missed\n");
+	for (const char *name = "abcdefe"; *name != '\0'; name++)
+		refusals_miss(&refusals, 1, (uint64_t)*name, (char[]){*name, '\0'}, "missed");
+	refusals_withdraw(&refusals, 1, 'd');
+	refusals_withdraw(&refusals, 2, 'c');
+	assert_string_equal(lines_of(1), "a: refused\nc: missed\nf: missed\ne: missed\n");
+}
+
 static void with_too_many_users_the_oldest_refusal_goes(void **state)
 {
 	for (uid_t user = 0; user <= REFUSALS_MAX; user++)
@@ -98,6 +112,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test_setup(a_user_sees_only_their_own_refusals_in_order, forget),
 		cmocka_unit_test_setup(a_flood_of_one_user_replaces_only_their_own, forget),
+		cmocka_unit_test_setup(misses_replace_only_misses_and_can_be_withdrawn, forget),
 		cmocka_unit_test_setup(with_too_many_users_the_oldest_refusal_goes, forget),
 		cmocka_unit_test_setup(any_text_stays_one_printable_line, forget),
 		cmocka_unit_test_setup(a_warning_replaces_only_the_same_users_warning_with_its_subject, forget),

@@ -243,6 +243,12 @@ def calls(source):
             yield source.line(match.start()), f"a test does not {match.group(1)}: wait for a condition, with a deadline"
 
 
+def replies(source):
+    if source.path.startswith("fs/") and source.path != "fs/reply.c":
+        for match in re.finditer(r"\bfuse_reply_err\b", source.code):
+            yield source.line(match.start()), "answer with reply_refusal, which leaves the reason in status/errors"
+
+
 def callers(source):
     if source.path == "fs/caller/programs.c":
         if len(re.findall(r'(?<!#include )"[^"\s]+"', source.text)) > PROGRAM_NAMES_MAX:
@@ -319,6 +325,7 @@ C_RULES = (
     includes,
     calls,
     callers,
+    replies,
     owners,
     typedefs,
     names,

@@ -281,6 +281,10 @@ class Rules(unittest.TestCase):
         self.assert_fine("fs/caller/programs.c", "char *a[] = {" + '"cp",' * 32 + "};\n")
         self.assert_breach("fs/caller/programs.c", "char *a[] = {" + '"cp",' * 33 + "};\n", 1, "no further program")
 
+    def test_only_one_file_answers_the_kernel_with_an_error(self):
+        self.assert_breach("fs/keys/a.c", "int a = fuse_reply_err(b, c);\n", 1, "reply_refusal")
+        self.assert_fine("fs/reply.c", "int a = fuse_reply_err(b, c);\n")
+
     def test_typedefs(self):
         self.assert_breach("log/a.c", "int b;\ntypedef struct a a;\n", 2, "typedef")
         self.assert_breach("log/a.c", "typedef struct {\n\tint a;\n} a;\n", 1, "typedef")

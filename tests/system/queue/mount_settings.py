@@ -206,7 +206,7 @@ class Refusals(Settings):
         self.assertIn("append", self.sh("cat mnt/mine/help", mate))
         self.assertRegex(self.sh("cat mnt/status/errors"),
                          rf"\A{FIRST_ERROR}\S+ mine/compact: invalid value 'secret'.*\n\Z")
-        for shell, name in (mate, "health"), (mate, "config"), (stranger, "errors"):
+        for shell, name in (mate, "health"), (mate, "config"), (stranger, "help"):
             self.sh("cat mnt/status/" + name, shell, status=1)
             self.assertIn("Permission denied", self.complaint)
 

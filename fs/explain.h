@@ -1,0 +1,51 @@
+/* explain: writes the line in status/errors for a request that fails.
+ *
+ * reply_refusal calls explain_answer for every error, so none goes unexplained. The request gets the first of:
+ *
+ * 1. the cause that was passed to reply_refusal;
+ * 2. the sentence of the limit that has just refused its user (pools.h);
+ * 3. no further line, if explain_note has written one while the request was the current one;
+ * 4. the sentence of the access check that has just failed;
+ * 5. the usual cause of that error for that operation and file (reasons.h).
+ *
+ * A cause has its next step after a semicolon. One that has none gets the advice from reasons.h. */
+#ifndef CLOG_FS_EXPLAIN_H
+#define CLOG_FS_EXPLAIN_H
+
+#include "base/auth/auth.h"
+
+#include <stdbool.h>
+#include <stdint.h>
+#include <sys/types.h>
+
+struct fs;
+struct fuse_req;
+
+/* The request that was last served, or taken from its wait. It is the one that gets an answer next. */
+struct current {
+	uint64_t node;
+	uint32_t opcode;
+	uid_t uid;
+	const char *name; /* in the folder `node`; NULL if the request has none, or has waited */
+	bool is_explained;
+	const struct fuse_req *focused; /* of wait_focus */
+};
+
+/* What a mount remembers between a cause and its answer. */
+struct explain {
+	char denial[AUTH_REFUSAL_SIZE]; /* of the last access check that has failed; empty once it is used */
+	uid_t denied;
+	uint64_t made;  /* the subject of the name that the last request has tried to make, */
+	pid_t maker;    /* its caller, */
+	bool is_unmade; /* and whether it was refused */
+};
+
+/* Writes the line for a request's error. `cause` may be NULL. */
+void explain_answer(struct fuse_req *req, int error, const char *cause);
+/* Writes a line ahead of the answer, for a refusal that may have no request any more, such as a late commit. The cause
+ * may be NULL, and so may the path if it is that of the node. */
+void explain_note(struct fs *fs, uid_t user, uint64_t node, const char *path, int error, const char *cause);
+/* A request is about to make this name, so the failed lookup before it was no mistake. */
+void explain_making(struct fuse_req *req, uint64_t folder, const char *name);
+
+#endif
