@@ -2,6 +2,7 @@
  * each record that has failed or waits, or each lock on a log's keys. The leader is asked at the open. */
 #include "fs/files/readers.h"
 
+#include "fs/files/readers.h"
 #include "fs/locks/locks.h"
 #include "service/text/lock_text.h"
 #include "service/text/reader_text.h"
@@ -15,7 +16,26 @@ struct holders_opening {
 	struct command command;
 	uint64_t node;
 	struct fuse_file_info file;
+	bool is_counted; /* the reader's numbers of jobs have just come from the leader */
 };
+
+static void open_counted(struct fs *fs, fuse_req_t req, uint64_t node, struct fuse_file_info *file);
+
+static bool is_full(const struct service_command *command)
+{
+	return service_lists_jobs(command->kind) && command->failing_count >= SERVICE_FAILING_MAX;
+}
+
+/* The number of jobs that a full list has no room for. */
+static unsigned count_omitted(const struct fs *fs, const struct holders_opening *opening)
+{
+	const struct service_command *command = &opening->command.command;
+	struct service_reader reader;
+	if (!is_full(command) || readers_of(fs, opening->node, &reader) != 0)
+		return 0;
+	const unsigned count = command->kind == SERVICE_FIND_WAITING ? reader.waiting : reader.failing;
+	return count - MIN(count, SERVICE_FAILING_MAX);
+}
 
 static void print_rows(struct fs *fs, FILE *out, const struct holders_opening *opening)
 {
@@ -28,7 +48,11 @@ static void print_rows(struct fs *fs, FILE *out, const struct holders_opening *o
 			service_job_print(&command->failing[i], command->kind == SERVICE_FIND_WAITING, line);
 		else
 			service_holder_print(fs->service, &command->holders[i], line);
-		fprintf(out, "%s\n", line);
+		fputs(line, out);
+		/* Not on a line of its own: a script would take that number for an offset, and might skip the job. */
+		if (i == count - 1 && count_omitted(fs, opening) > 0)
+			fprintf(out, " omitted=%u", count_omitted(fs, opening));
+		fputc('\n', out);
 	}
 }
 
@@ -71,6 +95,10 @@ static void answered(struct command *command, fuse_req_t req, int status)
 		reply_error(req, status == -EIDRM ? -ESTALE : status);
 		return;
 	}
+	if (status == 0 && is_full(&command->command) && !opening->is_counted) {
+		readers_open(fs, req, opening->node, &opening->file, open_counted);
+		return;
+	}
 	FILE *out = open_memstream(&text, &size);
 	if (out != NULL && node_kind(opening->node) == NODE_LOCKS)
 		print_locks(fs, out, &command->command, status == 0);
@@ -103,12 +131,13 @@ static struct service_command question_for(const struct fs *fs, uint64_t node)
 	return command;
 }
 
-void holders_open(struct fs *fs, fuse_req_t req, uint64_t node, struct fuse_file_info *file)
+static void ask(struct fs *fs, fuse_req_t req, uint64_t node, const struct fuse_file_info *file, bool is_counted)
 {
 	struct holders_opening model = {
 		.command = {.command = question_for(fs, node), .wait.any_signal = true, .answered = answered},
 		.node = node,
-		.file = *file};
+		.file = *file,
+		.is_counted = is_counted};
 	if (settle_leaderless(fs)) {
 		answered(&model.command, req, -EHOSTUNREACH);
 		return;
@@ -120,4 +149,14 @@ void holders_open(struct fs *fs, fuse_req_t req, uint64_t node, struct fuse_file
 	}
 	*opening = model;
 	command_start(&opening->command, fs, req);
+}
+
+static void open_counted(struct fs *fs, fuse_req_t req, uint64_t node, struct fuse_file_info *file)
+{
+	ask(fs, req, node, file, true);
+}
+
+void holders_open(struct fs *fs, fuse_req_t req, uint64_t node, struct fuse_file_info *file)
+{
+	ask(fs, req, node, file, false);
 }
