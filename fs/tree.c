@@ -97,6 +97,11 @@ static int find(struct fs *fs, uint64_t folder, const char *name, uint64_t *node
 			*node = node_id(NODE_MEMBER, member.id);
 		return rc;
 	}
+	/* No log can have this name. It is not listed, since programs take every new name at the top for a log. */
+	if (node_kind(folder) == NODE_ROOT && strcmp(name, ".help") == 0) {
+		*node = node_id(NODE_HELP, 0);
+		return 0;
+	}
 	if (node_kind(folder) == NODE_READER && name[0] == '.')
 		return job_find(fs, folder, name, node);
 	*node = node_kind(folder) == NODE_LOG ? alias_find(name) : 0;

@@ -166,6 +166,7 @@ folders = {
     'mount_busy': 120,
     'mount_mapped': 120,
     'mount_parts': 120,
+    'mount_mistakes': 120,
     'mount_pools': 240,
     'mount_service': 120,
     'mount_threads': 120,
@@ -237,7 +238,7 @@ foreach folder, scripts : folders
 endforeach
 # dev/test quick runs the first list, and only dev/soak the second.
 quick = ['first_use', 'lines', 'quorum', 'restart', 'full_disk', 'mount_workers', 'access', 'backup', 'clog_logs', 'grpc_logs',
-  'http_curl', 'kafka_clients', 'random_calls']
+  'http_curl', 'kafka_clients', 'random_calls', 'mount_mistakes']
 slow = ['refusals', 'kafka_failover', 'dashboard', 'dashboard_views', 'dashboard_waiting',
   'hostile_peers', 'slow_links', 'memory_full', 'handover_state', 'backup_gaps', 'browser',
   'grpc_cpp', 'compaction_disks']
