@@ -43,7 +43,7 @@ LIMITS = {
         "waiting jobs": "SERVICE_WAITING_MAX SERVICE_WAITING_MAX/2",
         "acknowledged ranges": "SERVICE_RANGES_SIZE_MAX",
         "marks": "SERVICE_MARKS_MAX MARKS_SHARED_MAX",
-        "such marks": "MARKS_WAITING_MAX",
+        "marks in all": "MARKS_WAITING_MAX",
         "logs at which": "SERVICE_LOGS_MAX/10*9",
         "first attempts": "SERVICE_BRAKE_FAILURES",
         "rows in a listing": "SERVICE_FAILING_MAX",

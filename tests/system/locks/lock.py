@@ -1,4 +1,4 @@
-"""The manual's lock across machines, at three members, with and without faults.
+"""A reader as a lock across machines, at three members, with and without faults.
 
 Every job appends its name to a journal ten times a second. Two jobs have overlapped if a name comes back after
 another one. CLOG_SOAK=1 adds random faults for three minutes, or for CLOG_SECONDS; CLOG_SEED repeats them."""
@@ -8,7 +8,6 @@ import errno
 import itertools
 import os
 import random
-import re
 import signal
 import subprocess
 import sys
@@ -34,11 +33,36 @@ import pages  # noqa: E402
 PAGE = "docs/reference/readers.md"
 READER = "mnt/locks/readers/nightly"
 _, (_, PLAIN) = pages.blocks(PAGE, "Locks")
-(_, TOKEN), (_, CONDITIONAL) = pages.blocks(PAGE, "Fencing")
+# Recipes from the manual of 0.5.0. Users have copied them, so they must keep working.
+TOKEN = """{ cat > /dev/null &&
+  { echo "locked by $(uname -n)" >&3 && read -r token <&3; } 3<> mnt/results/append &&
+  echo working >&0 &&
+  job "$token"
+} <> mnt/locks/readers/nightly/pending"""
+CONDITIONAL = """job() {
+  offset=$1
+  while result=$(compute); do
+    offset=$((offset + 1))
+    (set -C; echo "$result" > "mnt/results/records/$offset") || return
+  done
+}"""
+WITH_LOCK = """#!/bin/bash
+# usage: with-lock READER COMMAND...
+exec 9<> "$1/pending" && cat <&9 > /dev/null || exit
+shift
+set -m                                      # the job and the watchdog get a process group each
+(sleep 5 && exec "$@") &
+job=$!
+while kill -0 "$job" 2> /dev/null && echo working >&9; do echo; sleep 0.5; done |
+  { while read -r -t 3; do :; done; kill -KILL -- "-$job" 2> /dev/null; } &
+set +m
+trap 'kill -- "-$job"' HUP INT TERM
+wait "$job"
+"""
 FENCED = CONDITIONAL + '\ncompute() { TICKS=1 command job && echo "$token"; }\n' + TOKEN
 GUARDED = f"with-lock {READER} job"
 PROGRAMS = {
-    "with-lock": re.search(r"```bash\n(.*?)```", pages.text(PAGE), re.S).group(1),
+    "with-lock": WITH_LOCK,
     # It ends after $TICKS pauses, or when the test tells it to.
     "job": """#!/bin/sh
 while echo "$NAME" >> "$JOURNAL" && [ "$TICKS" != 0 ] && [ ! -e "$JOURNAL.$NAME" ]; do
