@@ -29,7 +29,7 @@ class Blocks(unittest.TestCase):
         self.assertFalse(faults, "\n" + "\n".join(faults))
 
     def test_each_page_of_the_guide_leads_to_the_next_as_the_readme_lists_them(self):
-        listed = re.findall(r"docs/guide/[\w-]+\.md", text("README.md").partition("## Manual")[2])
+        listed = ["docs/" + page for page in re.findall(r"guide/[\w-]+\.md", text("docs/README.md"))]
         self.assertEqual(list(guide()), listed)
         self.assertCountEqual(listed, [page for page in PAGES if page.startswith("docs/guide/")])
 

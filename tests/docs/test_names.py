@@ -96,9 +96,11 @@ class Names(unittest.TestCase):
                 self.assertIn(page, PAGES)
                 self.assertTrue(not fragment or fragment in headings(page), "the page has no such heading")
 
-    def test_the_readme_leads_to_all_pages(self):
-        linked = set(re.findall(r"\]\(([\w/-]+\.md)\)", text("README.md")))
-        self.assertEqual(set(PAGES) - linked, {"README.md"})
+    def test_the_readme_leads_to_a_list_of_all_pages(self):
+        self.assertIn("](docs/README.md)", text("README.md"))
+        links = re.findall(r"\]\(([\w./-]+\.md)\)", text("docs/README.md"))
+        linked = {os.path.normpath("docs/" + link) for link in links}
+        self.assertEqual(set(PAGES) - linked, {"README.md", "docs/README.md"})
 
     def test_options_are_those_of_the_programs(self):
         known = {"clogd": listed(CLOGD), "clog": declared()}

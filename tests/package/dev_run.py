@@ -15,7 +15,7 @@ HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path[:0] = [HERE + "/../docs", HERE + "/../system/lib"]
 
 import member  # noqa: E402
-from pages import at_a_member, blocks  # noqa: E402
+from pages import at_a_member, blocks, commands as transcript  # noqa: E402
 from wait import until  # noqa: E402
 
 
@@ -74,12 +74,26 @@ class Run(member.MemberTest):
 
     def test_the_readme_works_in_one_shell_and_umount_stops_it(self):
         commands, outputs = zip(*at_a_member("README.md"))
-        said = self.type_in(*shown("README.md"), *commands).replace(socket.gethostname() + "\n", "myhost\n")
+        said = self.type_in(shown("README.md")[0], *commands).replace(socket.gethostname() + "\n", "myhost\n")
         self.assertEqual(said.partition("The records stay in data.\n")[2].strip().splitlines(), sum(outputs, []))
         self.assertIn(f"run 'umount mnt' or 'kill {min(self.running())}'", said)
         self.assertIn(b"event=started", member.read(self.checkout + "/build/clogd.log"))
         self.shell("umount mnt")
         until(lambda: not self.running(), 60, "clogd has ended")
+
+    def test_the_readmes_writer_outlasts_the_leader_beside_the_first_server(self):
+        first, demo = shown("README.md")
+        (start, write, compare, stop), outputs = zip(*transcript(demo))
+        self.type_in(first, start)
+        self.assertEqual(self.shell("cat demo/mnt2/cluster/*/role"), b"voter\n" * 3)
+        leader = "readlink demo/mnt2/leader || true"
+        until(lambda: self.shell(f"echo leader 2>&- > demo/mnt/self/role; {leader}") == b"cluster/n1\n", 60,
+              "the first member leads, even if a busy machine has caused an election")
+        self.assertEqual(self.type_in(write, compare).splitlines(), sum(outputs, []))
+        self.assertNotEqual(self.shell(leader), b"cluster/n1\n")
+        self.type_in(stop, "umount mnt")
+        until(lambda: not self.running(), 60, "all members have ended")
+        self.shell("rm -r demo")
 
     def test_the_guides_shop_grows_to_three_members_and_outlasts_the_first(self):
         grow, fail = shown("docs/guide/three-machines.md")
