@@ -122,6 +122,43 @@ static void on_alloc(uv_handle_t *handle, size_t suggested, uv_buf_t *buffer)
 	*buffer = uv_buf_init((char *)channel->channels->input, (unsigned)MIN(room, CHANNEL_INPUT_SIZE));
 }
 
+#define BAD_REQUEST "HTTP/1.1 400 Bad Request\r\n"
+#define ANSWER_SIZE 512u
+
+/* Also true for the preface of HTTP/2. */
+static bool is_http(const unsigned char *data, size_t size)
+{
+	return size > 3 && isupper(data[0]) && isupper(data[1]);
+}
+
+static bool is_http_1(const unsigned char *data, size_t size)
+{
+	return is_http(data, size) && isupper(data[2]) && memcmp(data, "PRI", 3) != 0;
+}
+
+static uv_buf_t print_answer(const char *status_line, const char *sentence, char text[ANSWER_SIZE])
+{
+	snprintf(text, ANSWER_SIZE,
+	         "%sConnection: close\r\nContent-Type: text/plain\r\nContent-Length: %zu\r\n\r\n%s\n", status_line,
+	         strlen(sentence) + 1, sentence);
+	return uv_buf_init(text, (unsigned)strlen(text));
+}
+
+static void deliver(struct channel *channel, const void *data, size_t size)
+{
+	const bool stray = !channel->delivered && channel->ops->not_http != NULL && is_http_1(data, size);
+	channel->delivered = true;
+	if (!stray) {
+		channel->ops->bytes(channel->arg, data, size);
+		return;
+	}
+	char text[ANSWER_SIZE];
+	const uv_buf_t answer = print_answer(BAD_REQUEST, channel->ops->not_http, text);
+	channel_write(channel, answer.base, answer.len);
+	channel_seal(channel);
+	channel_fail(channel, -EPROTO, channel->ops->not_http);
+}
+
 static void take_plain(struct channel *channel)
 {
 	unsigned char *plain = channel->channels->input + CHANNEL_INPUT_SIZE;
@@ -134,37 +171,29 @@ static void take_plain(struct channel *channel)
 			channel_fail(channel, (int)size,
 			             tls_stream_closed(channel->stream) ? "the peer closed the connection" : err.text);
 		else
-			channel->ops->bytes(channel->arg, plain, (size_t)size);
+			deliver(channel, plain, (size_t)size);
 	}
-}
-
-/* Also true for the preface of HTTP/2. */
-static bool is_http(const unsigned char *data, size_t size)
-{
-	return size > 3 && isupper(data[0]) && isupper(data[1]);
 }
 
 /* HTTP/2 gets this answer, too. gRPC's clients report it as a denial, whereas after SETTINGS and GOAWAY they would
  * reconnect without a pause. It need not arrive. */
 static void answer_refusal(struct channel *channel)
 {
-	static const char head[] = CHANNEL_REFUSED "Connection: close\r\nContent-Type: text/plain\r\n\r\n";
-	const uv_buf_t answer[] = {uv_buf_init((char *)head, sizeof head - 1),
-	                           uv_buf_init((char *)channel->refusal, (unsigned)strlen(channel->refusal)),
-	                           uv_buf_init((char *)"\n", 1)};
-	(void)uv_try_write((uv_stream_t *)&channel->tcp, answer, sizeof answer / sizeof answer[0]);
+	char text[ANSWER_SIZE];
+	const uv_buf_t answer = print_answer(CHANNEL_REFUSED, channel->refusal, text);
+	(void)uv_try_write((uv_stream_t *)&channel->tcp, &answer, 1);
 }
 
 /* What a side that accepts says to one that speaks TLS and should not, or should and does not. It need not arrive. */
 static void answer_first(struct channel *channel, const unsigned char *data, size_t size)
 {
 	static const char alert[] = {21, 3, 3, 0, 2, 2, 70}; /* TLS, fatal: protocol_version */
-	static const char https[] = "HTTP/1.1 400 Bad Request\r\nConnection: close\r\nContent-Type: "
-				    "text/plain\r\n\r\nTLS is required on this port: use https://\n";
 	static const char plain[] = "TLS is not enabled on this port\n";
-	const bool http = is_http(data, size) && memcmp(data, "PRI", 3) != 0;
+	const char *const sentence = channel->ops->not_http != NULL ? channel->ops->not_http
+	                                                            : "TLS is required on this port: use https://";
+	char text[ANSWER_SIZE];
 	const uv_buf_t answer = channel->stream == NULL ? uv_buf_init((char *)plain, sizeof plain - 1)
-	                        : http                  ? uv_buf_init((char *)https, sizeof https - 1)
+	                        : is_http_1(data, size) ? print_answer(BAD_REQUEST, sentence, text)
 	                                                : uv_buf_init((char *)alert, sizeof alert);
 	(void)uv_try_write((uv_stream_t *)&channel->tcp, &answer, 1);
 }
@@ -193,7 +222,7 @@ static bool take_first(struct channel *channel, const unsigned char *data, size_
 	if (!channel->connects)
 		answer_first(channel, data, size);
 	channel_fail(channel, -EPROTO,
-	             !here               ? "the peer uses TLS, but --tls is not set on this side"
+	             !here ? "the peer uses TLS, but --tls is not set on this side; use TLS on both sides or on neither"
 	             : channel->connects ? "the peer does not use TLS, but --tls is set on this side"
 	                                 : CHANNEL_NO_TLS);
 	return false;
@@ -207,7 +236,7 @@ static void take_bytes(struct channel *channel, const void *data, size_t size)
 	if (channel->stream == NULL) {
 		tell_open(channel);
 		if (channel->state == STATE_OPEN)
-			channel->ops->bytes(channel->arg, data, size);
+			deliver(channel, data, size);
 		return;
 	}
 	if (channel->state == STATE_OPEN) {

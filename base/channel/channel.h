@@ -67,7 +67,12 @@ struct channel_ops {
 	/* It is over, and carries nothing any more; it is still to be destroyed. The sentence says why, and is borrowed; status
 	 * is -ECONNRESET or the like where the other side or the way ended it, -EPROTO or -EACCES where its TLS did. */
 	void (*closed)(void *arg, int status, const char *sentence);
+	/* For a listener of another protocol: CHANNEL_NOT_HTTP. A client that begins with an HTTP/1 request gets this as its
+	 * answer, and is closed with -EPROTO. NULL: the owner gets such bytes like any others. */
+	const char *not_http;
 };
+#define CHANNEL_NOT_HTTP(option)                                                                                       \
+	"this is clogd's " option " port; send HTTP requests to the address in its --http option"
 
 /* Connects to an address, tls NULL: plain. Takes a reference to the context. -EMFILE: see channels_spare. */
 int channel_connect(struct channel **channel, struct channels *channels, const struct sockaddr *address,

@@ -50,6 +50,7 @@ struct channel {
 	void *arg;
 	enum state state;
 	bool connects, heard; /* it began the connection; the other side has sent something */
+	bool delivered;       /* the owner has got bytes */
 	bool allows_plain;    /* see channel_allow_plain */
 	const char *refusal;  /* see channel_refuse_plain; or NULL */
 	int status;           /* of FAILED */

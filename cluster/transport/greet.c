@@ -52,8 +52,9 @@ static bool is_apart(const struct transport *transport, const struct wire_hello 
 	const struct origin_side other = {hello->cluster, is_member(transport, hello->member)};
 	if (hello->cluster != 0 && self->cluster != 0 && !origin_agrees(own, other))
 		snprintf(sentence, WIRE_REFUSAL_SIZE,
-		         "members '%s' and '%s' belong to different clusters, which cannot be merged; to switch a "
-		         "member to the other cluster, move its data folder to a safe place and restart it with --join",
+		         "members '%s' and '%s' belong to different clusters, which cannot be merged; check --join and "
+		         "--data. To make a member give up its records and switch clusters, move its data folder to a "
+		         "safe place and restart it with --join",
 		         hello->name, self->name);
 	else if (origin_is_recovered(self->cluster) && hello->level == 0)
 		snprintf(
@@ -279,8 +280,11 @@ static void on_closed(void *arg, int status, const char *sentence)
 	destroy(guest);
 }
 
-static const struct channel_ops channel_ops = {
-	.opened = on_opened, .bytes = on_bytes, .drained = on_drained, .closed = on_closed};
+static const struct channel_ops channel_ops = {.opened = on_opened,
+                                               .bytes = on_bytes,
+                                               .drained = on_drained,
+                                               .closed = on_closed,
+                                               .not_http = CHANNEL_NOT_HTTP("--peer")};
 
 /* ---- Coming in ---- */
 

@@ -344,7 +344,8 @@ static const struct channel_ops channel_ops = {.opened = on_opened,
                                                .drained = advance,
                                                .flushed = on_flushed,
                                                .room = input_room,
-                                               .closed = on_over};
+                                               .closed = on_over,
+                                               .not_http = CHANNEL_NOT_HTTP("--kafka")};
 
 /* ---- Life cycle ---- */
 

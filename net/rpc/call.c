@@ -267,14 +267,26 @@ void call_shut_down(struct call *call)
 
 /* ---- Beginning ---- */
 
+/* The body of that answer. It is cut if the client's window is smaller. */
+static ssize_t read_not_http(nghttp2_session *session, int32_t stream, uint8_t *data, size_t size, uint32_t *flags,
+                             nghttp2_data_source *source, void *arg)
+{
+	static const char text[] = CHANNEL_NOT_HTTP("--grpc") "\n";
+	size = size < sizeof text - 1 ? size : sizeof text - 1;
+	memcpy(data, text, size);
+	*flags |= NGHTTP2_DATA_FLAG_EOF;
+	return (ssize_t)size;
+}
+
 /* Answers what is no call of gRPC at all, as HTTP does. */
 static void refuse_http(struct call *call, const char *status)
 {
 	const nghttp2_nv fields[] = {NV(":status", status)};
+	const nghttp2_data_provider body = {.read_callback = read_not_http};
 	stop(call);
 	call->answered = true;
-	connection_check(call->connection,
-	                 nghttp2_submit_response(call->connection->session, call->stream, fields, 1, NULL));
+	connection_check(call->connection, nghttp2_submit_response(call->connection->session, call->stream, fields, 1,
+	                                                           call->request.head ? NULL : &body));
 	connection_soon(call->connection);
 }
 

@@ -187,7 +187,7 @@ static void on_opened(void *arg)
 	}
 	if (rpc_stopping(connection->rpc))
 		connection_drain(connection);
-	connection_soon(connection);
+	/* Our SETTINGS wait for the client's first bytes: before an answer in HTTP/1 they would make it unreadable. */
 }
 
 static void on_bytes(void *arg, const void *data, size_t size)
@@ -228,7 +228,8 @@ static const struct channel_ops channel_ops = {.opened = on_opened,
                                                .soon = on_soon,
                                                .drained = on_soon,
                                                .flushed = on_flushed,
-                                               .closed = on_over};
+                                               .closed = on_over,
+                                               .not_http = CHANNEL_NOT_HTTP("--grpc")};
 
 /* ---- Its life ---- */
 

@@ -133,10 +133,10 @@ static int on_sent(nghttp2_session *session, const nghttp2_frame *frame, void *a
 {
 	struct call *call = call_of(session, frame->hd.stream_id);
 	struct connection *connection = arg;
-	if (frame->hd.type == NGHTTP2_DATA || frame->hd.type == NGHTTP2_HEADERS)
-		connection->chatter.used = 0;
-	if (call != NULL && frame->hd.type == NGHTTP2_HEADERS && (frame->hd.flags & NGHTTP2_FLAG_END_STREAM) != 0 &&
-	    !call->ended)
+	if (frame->hd.type != NGHTTP2_DATA && frame->hd.type != NGHTTP2_HEADERS)
+		return 0;
+	connection->chatter.used = 0;
+	if (call != NULL && (frame->hd.flags & NGHTTP2_FLAG_END_STREAM) != 0 && !call->ended)
 		connection_check(arg, nghttp2_submit_rst_stream(session, NGHTTP2_FLAG_NONE, frame->hd.stream_id,
 		                                                NGHTTP2_NO_ERROR));
 	return 0;

@@ -59,6 +59,7 @@ void request_header(struct request *request, const void *name, size_t name_size,
 	request->size += name_size + value_size + 32;
 	if (is(name, name_size, ":method")) {
 		request->post = is(value, value_size, "POST");
+		request->head = is(value, value_size, "HEAD");
 	} else if (is(name, name_size, ":path")) {
 		size_t size = value_size < REQUEST_PATH_SIZE ? value_size : REQUEST_PATH_SIZE - 1;
 		memcpy(request->path, value, size);

@@ -14,6 +14,7 @@
 /* All zero at first. */
 struct request {
 	bool post;
+	bool head;
 	char path[REQUEST_PATH_SIZE]; /* cut where it is longer */
 	bool grpc;                    /* its content is that of gRPC, with protobuf messages */
 	bool encoded;                 /* its messages may be compressed */

@@ -265,7 +265,7 @@ static void what_is_no_greeting_ends_the_connection(void **state)
 		const char *bytes;
 		size_t size;
 		const char *words;
-	} wrong[] = {{"GET / HTTP/1.1\r\n\r\n", 18, "a message that is too large"},
+	} wrong[] = {{"GET / HTTP/1.1\r\n\r\n", 18, "--peer port; send HTTP requests to"},
 	             {"\x02\0\0\0\xff\xff\xff\xff", 8, "a message that is too large"},
 	             {"\xff\xff\xff\xff\0\0\0\0", 8, "a message that is too large"},
 	             {"\x02\0\0\0\0\0\0\0\x09\x09", 10, "protocol error: the peer sent invalid data"},

@@ -278,7 +278,7 @@ class Hostile(Listener):
     def test_a_malformed_request_closes_only_its_connection(self):
         frame = self.raw.frame
         many = struct.pack(">i", 65537) + b"\0\0" * 65537
-        for data in [b"GET / HTTP/1.1\r\n\r\n", struct.pack(">i", -1), struct.pack(">i", 3), b"\1\0\0\1",
+        for data in [b"get / HTTP/1.1\r\n\r\n", struct.pack(">i", -1), struct.pack(">i", 3), b"\1\0\0\1",
                      frame(999, 0, b""), frame(3, 12, b""), frame(1, 3, b""), frame(3, 1, b"\x7f\xff\xff\xff"),
                      frame(3, 1, b"\0\0\0\1\0\5ab"), frame(3, 1, b"\0\0\0\1\0\3a\0b"), frame(3, 1, many)]:
             other = self.connect()
