@@ -262,9 +262,10 @@ const char *service_log_reason(struct service *service, const struct service_com
 		               ? "the cluster has no room for more topic settings; delete some first"
 		               : NULL;
 	case -ENOTEMPTY:
-		return "the log is not empty; trim all its records first";
+		return "the log is not empty; if you mean to lose the whole log, trim all its records first";
 	case -EMEDIUMTYPE:
-		return "the log is not compacted; turn on 'compact' first";
+		return "the log is not compacted; check its name, or turn on 'compact' first, which drops replaced "
+		       "values and refuses records without a key";
 	case -ETXTBSY:
 		return name_obstacle(service, command, text);
 	case -EIO:

@@ -1,7 +1,7 @@
 /* http_body: the sizes and content types of each kind of body that a route may take.
  *
  * Any web page can make a browser POST a form or plain text to another site. So no POST takes those types, except for
- * lines that do not come from a browser. */
+ * lines and empty bodies that do not come from a browser. */
 #include "net/http/private.h"
 
 #include <ctype.h>
@@ -30,6 +30,8 @@ size_t http_body_size_max(const struct http_request *request)
 	case HTTP_BODY_NONE:
 	case HTTP_BODY_TEXT:
 	case HTTP_BODY_OPTIONAL:
+		if (request->whole && !request->browser) /* many clients give an empty body a type */
+			return HTTP_ASK_SIZE_MAX;
 		return request->method != HTTP_POST || json || untyped ? HTTP_ASK_SIZE_MAX : 0;
 	case HTTP_BODY_JSON:
 		return json ? HTTP_ASK_SIZE_MAX : 0;
@@ -62,6 +64,8 @@ const char *http_body_types(const struct http_request *request)
 		       "or application/json";
 	if (body == HTTP_BODY_LINES)
 		return "unsupported Content-Type: expected text/plain, application/x-ndjson or application/json";
+	if (body == HTTP_BODY_OPTIONAL)
+		return "unsupported Content-Type: expected application/json, or no body and no Content-Type";
 	return "unsupported Content-Type: expected application/json";
 }
 

@@ -2,6 +2,7 @@
 #include "net/http/private.h"
 
 #include "base/error/error.h"
+#include "net/http/http_hint.h"
 #include "net/http/protocol/http_status.h"
 #include "net/http/protocol/protocol.h"
 #include "net/http/records/records.h"
@@ -31,12 +32,13 @@ static bool needs_body(const struct http_request *request, const struct http_lin
 	struct http_target target;
 	if (request->method != HTTP_PUT && request->method != HTTP_POST)
 		return false;
-	if (http_target_path(&target, request->method, lines->path, NULL) == -ENOENT)
-		return true;
+	(void)http_target_path(&target, request->method, lines->path, NULL);
 	const struct http_route *const route = target.route;
 	if (http_route_serves(route, request->method))
 		return route->body != HTTP_BODY_NONE && route->body != HTTP_BODY_OPTIONAL;
-	/* The method is wrong, or a name is still percent-encoded and hides the rest of the path. */
+	if (strchr(lines->path, '%') == NULL)
+		return false; /* the wrong path or method is the better reason to give */
+	/* A name may still be percent-encoded and hide the rest of the path. */
 	if (route->scope == HTTP_SCOPE_LOG)
 		return route->short_path || route->path[0] == '\0';
 	return route->scope == HTTP_SCOPE_CLUSTER && route->handler != http_topics_run;
@@ -60,8 +62,10 @@ static bool take_length(struct http_request *request, const struct http_lines *l
 	else if (rc == -EINVAL || (rc == 0 && http_number(length, &size) != 0))
 		http_answer_error(request, -EINVAL, "invalid Content-Length header: expected a single number");
 	else if (rc == -ENOENT && encoding_rc == -ENOENT && needs_body(request, lines))
-		http_answer_refusal(request, 411, NULL, -EINVAL,
-		                    "missing Content-Length header; send it, or use Transfer-Encoding: chunked");
+		http_answer_advice(request, 411, NULL, -EINVAL,
+		                   "this request needs a body, but has no Content-Length header",
+		                   "send the body with its length, as curl --data-binary does, or with "
+		                   "Transfer-Encoding: chunked");
 	else
 		request->lost = false;
 	request->in_chunks = encoding_rc == 0;
@@ -224,13 +228,16 @@ static int take_lines(struct http_request *request, struct http_lines *lines, st
 	return rc == 0 ? take_upgrade(request, lines, err) : rc;
 }
 
-static void refuse(struct http_request *request, int rc, const char *sentence)
+static void refuse(struct http_request *request, const char *path, int rc, const char *sentence)
 {
-	const char *const advice = rc == -ENOENT ? "check the path against the HTTP reference; an OPTIONS request "
-	                                           "shows which methods a path supports"
-	                           : rc == -EACCES
-	                                   ? "use the member's address, or a host name listed in clogd's --http-name"
-	                                   : NULL;
+	char hint[HTTP_HINT_SIZE];
+	const char *advice = NULL;
+	const bool lacks_name = rc == -EINVAL && strrchr(path, '/')[1] == '\0' &&
+	                        http_target_path(&(struct http_target){0}, request->method, path, NULL) != 0;
+	if (rc == -ENOENT || lacks_name)
+		advice = http_hint_path(request->method, path, hint);
+	else if (rc == -EACCES)
+		advice = "use the member's address, or a host name listed in clogd's --http-name";
 	http_answer_advice(request, http_status_of(rc)->http, NULL, rc, sentence, advice);
 }
 
@@ -244,7 +251,7 @@ void http_head_take(struct http_request *request, struct http_lines *lines)
 		return;
 	const int rc = take_lines(request, lines, &err);
 	if (rc != 0) {
-		refuse(request, rc, err.text);
+		refuse(request, lines->path, rc, err.text);
 		return;
 	}
 	/* The book's clients say in the body what they want, and browsers have none. */

@@ -8,6 +8,7 @@
 #include "service/topic_admin/topic_admin.h"
 
 #include <errno.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -20,13 +21,15 @@ static bool is_meant(const struct http_target *target, uint64_t id)
 
 static void refuse(struct http_request *request, int status)
 {
+	char sentence[SERVICE_LOG_NAME_SIZE + 16];
+	snprintf(sentence, sizeof sentence, "no such log '%s'", request->target.log);
 	status = http_status_of_lookup(status);
 	if (status == -ENOENT && request->target.has_id)
 		status = -EIDRM;
 	if (http_target_appends(&request->target, request->method))
 		observe_refused_appends(status == -ENOENT ? -EIDRM : status, 1);
 	if (status == -ENOENT)
-		http_answer_advice(request, 404, NULL, status, "no such log",
+		http_answer_advice(request, 404, NULL, status, sentence,
 		                   "list the logs with GET /v1/logs, or create one with PUT /v1/logs/NAME");
 	else
 		http_answer_error(request, status, NULL);
@@ -143,7 +146,9 @@ void http_logs_run(struct http_request *request)
 		if (http_logs_state(request, &log))
 			describe(request, &log);
 	} else if (creates && request->body_size > 0) {
-		http_answer_error(request, -EINVAL, "a request to create a log must not have a body");
+		http_answer_error(request, -EINVAL,
+		                  "a request to create a log must not have a body; send it without one, then PUT "
+		                  "settings to its /retention or /compact");
 	} else if (http_admin_create(request, creates ? SERVICE_CREATE_LOG : SERVICE_REMOVE_LOG) != NULL) {
 		http_admin_start(request, creates ? NULL : strdup("{}"));
 	}

@@ -10,6 +10,10 @@
 #include <stdio.h>
 #include <string.h>
 #include <strings.h>
+#include <sys/param.h>
+
+#define NAME_LETTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-"
+#define NAME_SHOWN_SIZE 32u /* bytes of an unknown parameter's name that a message repeats */
 
 /* One NAME=VALUE of a query. Each take_ function ignores it unless the name matches and has not been seen before. */
 struct parameter {
@@ -204,6 +208,20 @@ static bool is_secret(const char *parameter)
 static int refuse_unknown(const struct http_target *target, const char *text, struct clog_error *err)
 {
 	const char *const query = target->route->query;
+	if (*text == '\0')
+		return clog_error_set(err, -EINVAL, "empty query parameter; remove the extra '?' or '&'");
+	if (is_listed("key", text) && !http_target_is_keys(target))
+		return clog_error_set(err, -EINVAL,
+		                      "unknown query parameter 'key'; send a record's key in the Clog-Key header, read "
+		                      "it at /keys/KEY, and pass tokens in the Authorization header");
+	if (is_listed("log, topic", text) && target->route->short_path)
+		return clog_error_set(err, -EINVAL, "the log's name belongs in the path: use /v1/logs/NAME%s",
+		                      target->route->path);
+	if (route_takes(target, text))
+		return clog_error_set(
+			err, -EINVAL,
+			"the query parameter '%.*s' is repeated or has no value; give it once, as NAME=VALUE",
+			(int)strcspn(text, "="), text);
 	/* On a route for keys, key=NAME is a wrong guess and not a leaked secret, so just list the valid names. */
 	if (is_secret(text) && !(http_target_is_keys(target) && strncmp(text, "key", strlen("key")) == 0))
 		return clog_error_set(err, -EINVAL,
@@ -212,9 +230,10 @@ static int refuse_unknown(const struct http_target *target, const char *text, st
 	const char *more = takes_id(target) ? ", id" : "";
 	if (*query == '\0')
 		more = takes_id(target) ? "id" : "none";
-	return clog_error_set(
-		err, -EINVAL, "unknown or repeated query parameter; valid parameters: %s%s%s", query, more,
-		http_route_has(target->route, "{key}") ? " (also 'name' if the path ends with /keys/)" : "");
+	return clog_error_set(err, -EINVAL, "unknown query parameter '%.*s'; remove it, or use a valid one: %s%s%s",
+	                      (int)MIN(strspn(text, NAME_LETTERS), NAME_SHOWN_SIZE), text, query, more,
+	                      http_route_has(target->route, "{key}") ? " (also 'name' if the path ends with /keys/)"
+	                                                             : "");
 }
 
 int http_query_take(struct http_target *target, struct service_bytes text, struct clog_error *err)
@@ -228,6 +247,7 @@ int http_query_take(struct http_target *target, struct service_bytes text, struc
 		return clog_error_set(err, -EINVAL, "malformed query string: it contains a NUL byte");
 	take_text(&parameter);
 	if (target->has_from && target->has_since)
-		return clog_error_set(err, -EINVAL, "the query parameters 'from' and 'since' cannot be used together");
+		return clog_error_set(err, -EINVAL,
+		                      "the query parameters 'from' and 'since' cannot be used together; remove one");
 	return parameter.taken ? parameter.status : refuse_unknown(target, text.data, err);
 }

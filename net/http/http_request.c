@@ -3,6 +3,7 @@
 
 #include "base/error/error.h"
 #include "net/http/admin/admin.h"
+#include "net/http/http_hint.h"
 #include "net/http/protocol/http_status.h"
 #include "net/http/protocol/protocol.h"
 #include "net/http/readers/readers.h"
@@ -217,14 +218,14 @@ static void prepare(struct http_request *request)
 /* Tells the methods: that is all there is to OPTIONS, and any other that is not known is refused. */
 static void tell_methods(struct http_request *request)
 {
-	char allows[HTTP_ALLOWS_SIZE], headers[HTTP_ALLOWS_SIZE + 16];
+	char allows[HTTP_ALLOWS_SIZE], headers[HTTP_ALLOWS_SIZE + 16], sentence[64], hint[HTTP_HINT_SIZE];
+	snprintf(sentence, sizeof sentence, "%s is not allowed on this path", http_method_name(request->method));
 	http_route_allows(request->target.route, allows);
 	snprintf(headers, sizeof headers, "Allow: %s\r\n", allows);
 	if (request->method == HTTP_OPTIONS)
 		http_answer(request, 204, NULL, headers, NULL, 0);
 	else
-		http_answer_advice(request, 405, headers, -EPERM, "method not allowed for this path",
-		                   "use one of the methods in the Allow header");
+		http_answer_advice(request, 405, headers, -EPERM, sentence, http_hint_method(&request->target, hint));
 }
 
 void http_request_begin(struct http_request *request, const struct http_lines *lines)

@@ -25,6 +25,11 @@ enum http_method http_method_of(const char *word)
 	return method;
 }
 
+const char *http_method_name(enum http_method method)
+{
+	return method < HTTP_OTHER ? methods[method] : "this method";
+}
+
 bool http_route_serves(const struct http_route *route, enum http_method method)
 {
 	return method != HTTP_OTHER && route->method == (method == HTTP_HEAD ? HTTP_GET : method);

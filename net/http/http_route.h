@@ -100,6 +100,8 @@ extern const struct http_route http_route_none;
 
 /* Parses a method's name. Returns HTTP_OTHER for an unknown method. */
 enum http_method http_method_of(const char *word);
+/* The reverse, for messages. */
+const char *http_method_name(enum http_method method);
 
 /* Returns the route for a method and path in a scope, or the path's first route if none has that method, or NULL. If
  * the path ends in a {flag}, sets *flag to the command that changes that flag. */

@@ -43,7 +43,9 @@ static int take_route(struct http_target *target, const struct http_route *route
 	target->route = route;
 	const char *const text = path + strcspn(route->path, "{");
 	if (http_route_has(route, "{offset}") && http_number(text, &target->offset) != 0)
-		return clog_error_set(err, -EINVAL, "invalid offset in the path: expected a number from 0 to 2^63 - 1");
+		return clog_error_set(err, -EINVAL,
+		                      "invalid offset in the path: expected a number from 0 to 2^63 - 1; GET /records  "
+		                      "reads a range, and the newest record is at the log's next_offset - 1");
 	if (http_route_has(route, "{name}") &&
 	    snprintf(target->name, sizeof target->name, "%s", text) >= (int)sizeof target->name)
 		return clog_error_set(err, -EINVAL, "the name in the path is too long (at most %d bytes)",
@@ -56,6 +58,7 @@ static int take_route(struct http_target *target, const struct http_route *route
 static int take_ending(struct http_target *target, enum http_method method, enum http_route_scope scope,
                        const char *path, struct clog_error *err)
 {
+	target->reached = scope;
 	return take_route(target, http_route_find(method, scope, path, &target->flag), path, err);
 }
 
@@ -63,7 +66,7 @@ static int refuse_name(struct http_target *target, enum http_method method, enum
                        const char *flaw, struct clog_error *err)
 {
 	(void)take_ending(target, method, scope, "", NULL);
-	return clog_error_set(err, -EINVAL, "%s", flaw);
+	return clog_error_set(err, -EINVAL, "%s; use another name", flaw);
 }
 
 /* Takes a reader's or a group's name and what follows it. */

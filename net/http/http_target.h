@@ -21,6 +21,7 @@ enum http_scope { HTTP_OF_CLUSTER, HTTP_OF_LOG, HTTP_OF_TOPIC };
 
 struct http_target {
 	const struct http_route *route; /* never NULL, but it may not serve the request's method */
+	enum http_route_scope reached;  /* where the route was looked up, even if there is none */
 	uint64_t offset;                /* {offset} */
 	enum service_command_kind flag; /* {flag}: the command that sets it */
 	char log[SERVICE_LOG_NAME_SIZE]; /* a valid name, also of a topic; empty where the path has none */

@@ -15,7 +15,9 @@ static int take_parameter(struct http_target *target, char *text, struct clog_er
 		*plus = ' ';
 	const ssize_t size = http_parse_decode(text);
 	return size >= 0 ? http_query_take(target, (struct service_bytes){text, (uint32_t)size}, err)
-	                 : clog_error_set(err, -EINVAL, "malformed query string: invalid percent-encoding");
+	                 : clog_error_set(
+				   err, -EINVAL,
+				   "malformed query string: invalid percent-encoding; write a percent sign as %%25");
 }
 
 int http_target_take(struct http_target *target, enum http_method method, char *path, char *query,
@@ -28,7 +30,9 @@ int http_target_take(struct http_target *target, enum http_method method, char *
 		if (key < path + size)
 			target->key = (struct service_bytes){key, (uint32_t)(path + size - key)};
 	} else if (size != (ssize_t)strlen(path)) {
-		return clog_error_set(err, -EINVAL, "malformed path: invalid percent-encoding or a NUL byte");
+		return clog_error_set(
+			err, -EINVAL,
+			"malformed path: invalid percent-encoding or a NUL byte; write a percent sign as %%25");
 	}
 	for (char *parameter; rc == 0 && (parameter = strsep(&query, "&")) != NULL;)
 		rc = take_parameter(target, parameter, err);

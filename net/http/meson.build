@@ -6,7 +6,7 @@ dashboard = custom_target('dashboard', output: 'dashboard.h', command: [find_pro
   'dashboard/reader.js', 'dashboard/record.js', 'dashboard/append.js', 'dashboard/keys.js',
   'dashboard/locks.js', 'dashboard/letters.js', 'dashboard/latest.js', 'dashboard/login.js', 'dashboard/start.js'))
 http_lib = static_library('http', dashboard,
-  'http.c', 'http_body.c', 'http_head.c', 'http_json.c', 'http_logs.c', 'http_query.c', 'http_refresh.c',
+  'http.c', 'http_body.c', 'http_head.c', 'http_hint.c', 'http_json.c', 'http_logs.c', 'http_query.c', 'http_refresh.c',
   'http_request.c', 'http_route.c', 'http_saved.c', 'http_target.c', 'http_url.c',
   'admin/http_about.c', 'admin/http_admin.c', 'admin/http_compaction.c', 'admin/http_history.c', 'admin/http_locks.c',
   'admin/http_page.c', 'admin/http_samples.c', 'admin/http_tokens.c', 'admin/http_topics.c',

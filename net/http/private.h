@@ -36,7 +36,8 @@
 #define HTTP_REMOVED "removed"
 /* For a trim that a compacted log refuses. */
 #define HTTP_TRIM_ADVICE                                                                                               \
-	"to compact the log, POST to /v1/logs/NAME/compaction; to allow trimming, PUT true to "                        \
+	"to compact the log, POST to /v1/logs/NAME/compaction; to let trims and retention delete current values too, " \
+	"PUT true to "                                                                                                 \
 	"/v1/logs/NAME/expire_keys"
 
 #define HTTP_CONNECTIONS_MAX 1024        /* at a time; others wait, */

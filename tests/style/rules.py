@@ -109,6 +109,7 @@ SECOND_DOORS = {
     f"{room}/{part}.h": f"{room}/{room.split('/')[-1]}.h"
     for room, parts in {
         "base/channel": "framing local",
+        "base/error": "advice",
         "base/observe": "durations limit",
         "client": "keeper",
         "log": "blocks crc disk scrub space views",

@@ -54,12 +54,22 @@ static void refuse(struct http_request *request, int status)
 	else if (status == -ENOTEMPTY && service_log(request->http->service, command->log, &log) == 0 &&
 	         service_log_spares_keys(&log))
 		http_answer_advice(request, 409, NULL, status, reason,
-		                   "empty the log first: PUT false to /v1/logs/NAME/compact, then DELETE "
+		                   "this request removes the whole log; for one key, DELETE its /keys/KEY. To lose all "
+		                   "keys for good, PUT false to /v1/logs/NAME/compact, then DELETE "
 		                   "/v1/logs/NAME/records?below=NEXT_OFFSET");
 	else if (status == -EPERM)
-		http_answer_advice(request, 403, NULL, status, reason, "trim the log instead");
+		http_answer_advice(request, 403, NULL, status, reason,
+		                   "check the log's name in the path; the default log can only be trimmed, which "
+		                   "deletes its records for good");
 	else if (status == -EINVAL && command->kind == SERVICE_TRIM)
-		http_answer_error(request, status, "cannot trim: the offset is past the end of the log");
+		http_answer_error(request, status,
+		                  "cannot trim: the offset is past the end of the log; check the log's name in the "
+		                  "path, and its offsets with GET /v1/logs");
+	else if (status == -EINVAL && (command->kind == SERVICE_CREATE_READER || command->kind == SERVICE_MOVE_READER ||
+	                               command->kind == SERVICE_SKIP))
+		http_answer_advice(
+			request, 400, NULL, status, reason,
+			"check the log's name in the path, and choose an offset in the range that GET /v1/logs shows");
 	else
 		http_answer_error(request, status, reason);
 }
@@ -295,9 +305,12 @@ void http_admin_acl(struct http_request *request)
 void http_admin_trim(struct http_request *request)
 {
 	if (!request->target.has_from) {
-		http_answer_error(
-			request, -EINVAL,
-			"missing query parameter 'below': use ?below=N to delete the records before offset N");
+		struct clog_error err;
+		clog_error_set(
+			&err, -EINVAL,
+			"missing query parameter 'below': ?below=N deletes all records of the log '%s' before offset N",
+			http_request_log(request));
+		http_answer_error(request, err.code, err.text);
 		return;
 	}
 	struct http_admin *admin = http_admin_create(request, SERVICE_TRIM);

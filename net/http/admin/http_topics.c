@@ -42,7 +42,8 @@ static void give(struct http_request *request, struct topic_answer *answer)
 	const char *const advice = code == -ENOENT
 	                                   ? "list the topics with GET /v1/topics or the groups with GET /v1/groups"
 	                           : code == -EBUSY        ? "try again once it is no longer in use"
-	                           : code == -ENOTEMPTY    ? "stop the writers, then try again with ?force=true"
+	                           : code == -ENOTEMPTY    ? "check the path; to delete all of the topic's records for "
+	                                                     "good, stop its writers and add ?force=true"
 	                           : code == -EPERM        ? HTTP_TRIM_ADVICE
 	                           : code == -EMSGSIZE     ? "request fewer items with ?limit="
 	                           : service_unknown(code) ? "try again; this request is safe to repeat"

@@ -3,6 +3,7 @@
 
 #include "base/observe/observe.h"
 #include "base/parse/parse.h"
+#include "net/http/http_hint.h"
 #include "net/http/protocol/http_status.h"
 
 #include <assert.h>
@@ -203,6 +204,11 @@ void http_answer_advice(struct http_request *request, int status, const char *he
 	const struct service_error *known = http_status_of(code);
 	struct json_out json = json_out_begin();
 	size_t size;
+	char hint[HTTP_HINT_SIZE];
+	/* The table's advice for ENOENT is about a record, so it does not fit another sentence. */
+	if (advice == NULL && (code == -EINVAL || (code == -ENOENT && sentence != NULL)) &&
+	    request->target.route != &http_route_none)
+		advice = http_hint_usage(&request->target, hint);
 	if (advice == NULL)
 		advice = known->advice;
 	report_lines(request, status, sentence != NULL ? sentence : known->message);

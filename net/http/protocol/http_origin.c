@@ -116,7 +116,8 @@ int http_origin_check(const struct http_place *place, const char *host, const ch
 		                      "--http-name");
 	if (origin != NULL && !is_here(place, host, is_proxy, origin))
 		return clog_error_set(err, -EACCES,
-		                      "cross-origin request refused; if clogd is behind a proxy, pass the proxy's "
+		                      "cross-origin request refused; call clogd from your server instead of the "
+		                      "browser or, if clogd is behind a proxy, pass the proxy's "
 		                      "public NAME[:PORT] to --http-name");
 	if (site != NULL && strcasecmp(site, "same-origin") != 0 && strcasecmp(site, "none") != 0)
 		return clog_error_set(err, -EACCES,

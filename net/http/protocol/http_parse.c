@@ -7,6 +7,7 @@
 #include <string.h>
 #include <strings.h>
 
+#define NOT_HTTP "malformed HTTP request: expected 'METHOD /path HTTP/1.1', with the method in capitals"
 #define CHUNK_DIGITS_MAX 7 /* of a size: 256 MiB, which no body has */
 
 /* How many bytes of a token (RFC 9110, section 5.6.2) a text begins with. strspn would build a table at each call. */
@@ -30,7 +31,7 @@ ssize_t http_parse_end(const char *data, size_t size, struct clog_error *err)
 {
 	const size_t seen = size < HTTP_HEADER_SIZE_MAX ? size : HTTP_HEADER_SIZE_MAX;
 	if (size > 0 && (data[0] < 'A' || data[0] > 'Z'))
-		return clog_error_set(err, -EINVAL, "malformed HTTP request");
+		return clog_error_set(err, -EINVAL, NOT_HTTP);
 	for (const char *at = data, *end = data + seen; (at = memchr(at, '\n', (size_t)(end - at))) != NULL; at++) {
 		if (at == data || at[-1] != '\r')
 			return clog_error_set(err, -EINVAL, "malformed HTTP request: a line does not end with CRLF");
@@ -88,7 +89,7 @@ static int parse_request(struct http_lines *lines, char *line, struct clog_error
 	char *target = cut(line, ' '), *version = target != NULL ? cut(target, ' ') : NULL;
 	lines->method = line;
 	if (version == NULL || line[0] == '\0' || !is_capitals(line))
-		return clog_error_set(err, -EINVAL, "malformed HTTP request");
+		return clog_error_set(err, -EINVAL, NOT_HTTP);
 	lines->old = strcmp(version, "HTTP/1.0") == 0;
 	if (!lines->old && strcmp(version, "HTTP/1.1") != 0)
 		return clog_error_set(err, -EINVAL, "unsupported HTTP version: expected HTTP/1.1 or HTTP/1.0");
@@ -97,7 +98,9 @@ static int parse_request(struct http_lines *lines, char *line, struct clog_error
 		target[0] = '/';
 	lines->path = is_target(target) ? cut_authority(lines, target) : NULL;
 	if (lines->path == NULL)
-		return clog_error_set(err, -EINVAL, "malformed HTTP request: the target is not a valid path");
+		return clog_error_set(err, -EINVAL,
+		                      "malformed HTTP request: the target is not a valid path; percent-encode spaces, "
+		                      "'#' and non-ASCII characters");
 	lines->query = cut(lines->path, '?');
 	return 0;
 }

@@ -1,6 +1,7 @@
 /* http_append: POST /, POST /v1/records and POST /v1/lines. */
 #include "net/http/private.h"
 
+#include "base/error/advice.h"
 #include "base/error/error.h"
 #include "net/http/protocol/http_gzip.h"
 #include "net/http/protocol/http_status.h"
@@ -194,6 +195,8 @@ void http_append_run(struct http_request *request)
 	struct buffer plain = {0};
 	struct clog_error err = {0};
 	const int rc = http_gzip_unpack(request->body, request->body_size, request->body_max, &plain, &err);
+	clog_error_advise(&err, rc,
+	                  rc == -EINVAL ? "send gzip data with --data-binary, or omit Content-Encoding" : NULL);
 	if (rc == 0)
 		start_body(request, plain.data, plain.size);
 	else

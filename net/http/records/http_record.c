@@ -131,6 +131,8 @@ void http_book_run(struct http_request *request)
 	const int rc = http_json_consume(request->body, request->body_size, &offset, &err);
 	if (rc == 0)
 		start(request, offset);
+	else if (request->body_size == 0)
+		http_answer_error(request, rc, "the URL has no path, and GET / needs a body such as {\"offset\":0}");
 	else
 		http_answer_error(request, rc, err.text);
 }

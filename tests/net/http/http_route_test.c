@@ -52,7 +52,8 @@ static void every_listed_parameter_is_understood(void **state)
 				continue;
 			snprintf(query, sizeof query, "%s%s", name, strchr(name, '=') != NULL ? "" : "=1");
 			(void)ask(route, query, &target, &err);
-			assert_null(strstr(err.text, "unknown or repeated query parameter"));
+			assert_null(strstr(err.text, "unknown query parameter"));
+			assert_null(strstr(err.text, "is repeated"));
 		}
 	}
 }

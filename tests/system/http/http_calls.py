@@ -153,7 +153,8 @@ class Calls(HttpTest):
 
     def test_advice_fits(self):
         for answer, status, code, advice in (
-                (self.door.get("/nowhere"), 404, "ENOENT", "path"), (self.door.ask("PATCH", "/"), 405, "EPERM", "Allow"),
+                (self.door.get("/nowhere"), 404, "ENOENT", "path"),
+                (self.door.ask("PATCH", "/"), 405, "EPERM", "GET, HEAD, POST"),
                 (self.door.get("/v1/acl"), 404, "ENOENT", "PUT"), (self.door.get("/v1/records/7"), 404, "ENOENT", "tail"),
                 (self.door.get("/livez", **{f"X_{i}": "x" for i in range(64)}), 431, "EMSGSIZE", "headers"),
                 (self.door.ask("PUT", "/v1/acl", "x" * 40000), 413, "EMSGSIZE", "smaller"),

@@ -115,7 +115,7 @@ class Keys(HttpTest):
         self.refuse(self.door.ask("POST", KEY + "?to=b&replace=false"), 409, "EEXIST")
         self.refuse(self.door.ask("POST", KEY + "?to=b", If_Match=other), 412, "EEXIST")
         self.refuse(self.door.ask("POST", KEY + "?to=a"), 400, "EINVAL")
-        self.refuse(self.door.post(KEY + "?to=b", b"", "text/plain"), 415, "EINVAL")
+        self.refuse(self.door.post(KEY + "?to=b", b"", "text/plain", User_Agent="Mozilla/5.0"), 415, "EINVAL")
         self.assertEqual(self.door.ask("POST", KEY + "?to=b", If_Match=own).status, 200)
         self.assertEqual(self.door.ask("POST", LOG + "/keys/b?to=c&replace=false").status, 200)
         self.assertEqual((self.names(), self.door.get(LOG + "/keys/c").body), ([[b"c"]], b"moved"))

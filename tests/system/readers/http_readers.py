@@ -104,7 +104,7 @@ class Readers(HttpTest):
                 ("POST", "/next?lease=601", ""), ("POST", "/next", "x"), ("POST", "/release", ""),
                 ("POST", "/next" + receipt[:-1], ""), ("POST", "/next" + receipt[:-1] + "f", "")):
             self.refuse(self.door.ask(method, READER + rest, body), 400, "EINVAL")
-        self.refuse(self.door.post(READER + "/next", "", "text/plain"), 415, "EINVAL")
+        self.refuse(self.door.post(READER + "/next", "", "text/plain", User_Agent="Mozilla/5.0"), 415, "EINVAL")
         self.refuse(self.door.ask("PUT", READER), 409, "EEXIST")
         self.refuse(self.door.ask("POST", READER + "2/next"), 404, "ENOENT")
         self.assertEqual(self.door.get(READER + "/offset").json, 0)

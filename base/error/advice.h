@@ -1,0 +1,13 @@
+/* advice: adds the next step to an error whose sentence gives only the cause. */
+#ifndef CLOG_BASE_ERROR_ADVICE_H
+#define CLOG_BASE_ERROR_ADVICE_H
+
+#include "base/error/error.h"
+
+/* Appends "; ADVICE" to the sentence, unless code is 0, err or advice is NULL, or it has advice already. Returns code. */
+int clog_error_advise(struct clog_error *err, int code, const char *advice);
+
+/* Does the same with the usual remedy for the errno of a folder that cannot be created or used. */
+int clog_error_advise_folder(struct clog_error *err, int code);
+
+#endif
