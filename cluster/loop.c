@@ -332,7 +332,7 @@ int loop_check_certificates(const struct identity *own, const struct cluster_net
 		return 0;
 	return clog_error_set(err, -EACCES,
 	                      "%s: the certificate is for cluster '%s', but the data folder belongs to cluster '%s'; "
-	                      "create the certificates with --cluster %s, or move the data folder aside to start over",
+	                      "check --tls and --data, or create the certificates with --cluster %s",
 	                      network->tls_folder, identity->cluster, own->cluster, own->cluster);
 }
 

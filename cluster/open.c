@@ -42,10 +42,10 @@ int open_check_folder(const struct cluster *cluster, struct clog_error *err)
 		return clog_error_set(err, rc, "%s: %s", cluster->data, strerror(-rc));
 	if (contents.member || contents.alien[0] == '\0')
 		return 0;
-	return clog_error_set(
-		err, -ENOTEMPTY,
-		"%s is not a clog data folder and is not empty (it contains '%s'); choose an empty folder",
-		cluster->data, contents.alien);
+	return clog_error_set(err, -ENOTEMPTY,
+	                      "%s is not a clog data folder and is not empty (it contains '%s'); check --data, or "
+	                      "choose an empty folder for a new member",
+	                      cluster->data, contents.alien);
 }
 
 static int lock_folder(struct cluster *cluster, struct clog_error *err)
@@ -132,11 +132,10 @@ int open_known_identity(struct cluster *cluster, const struct cluster_options *o
 	if (rc != 0)
 		return rc;
 	if (options->name != NULL && strcmp(options->name, cluster->identity.name) != 0)
-		return clog_error_set(
-			err, -EINVAL,
-			"%s: the data folder belongs to member '%s', not '%s'; keep the name '%s', or move the folder "
-			"aside to start over",
-			cluster->data, cluster->identity.name, options->name, cluster->identity.name);
+		return clog_error_set(err, -EINVAL,
+		                      "%s: the data folder belongs to member '%s', not '%s'; keep the name '%s', or "
+		                      "give the other member its own --data folder",
+		                      cluster->data, cluster->identity.name, options->name, cluster->identity.name);
 	return 0;
 }
 
@@ -240,8 +239,8 @@ int open_check_membership(const struct cluster *cluster, struct clog_error *err)
 	    machine->members.count == 1)
 		return clog_error_set(err, -EINVAL,
 		                      "%s: cannot join a cluster: this data folder already holds a one-member cluster "
-		                      "of its own; remove the 'join' setting to keep its records, or move the folder "
-		                      "aside to start over",
+		                      "of its own; remove the 'join' setting to keep its records, or join as a new "
+		                      "member with another --data folder",
 		                      cluster->data);
 	if (machine->members.count > 0 && !machine_members_has(&machine->members, id))
 		observe_event(OBSERVE_WARNING, "not_in_cluster", OBSERVE_TEXT("name", cluster->identity.name),
@@ -319,7 +318,14 @@ static int begin_without_vote(struct cluster *cluster, bool known, struct clog_e
 		if (rc != 0)
 			return rc;
 	}
-	return cluster->members.seed_count > 0 ? begin_empty(cluster, err) : found(cluster, err);
+	const bool joins = cluster->members.seed_count > 0;
+	observe_event(
+		OBSERVE_INFO, "data_folder_new", OBSERVE_TEXT("data", cluster->data),
+		OBSERVE_TEXT("reason",
+	                     joins ? "starting as a new member; if this one has run before, stop it and check --data"
+	                           : "creating a new, empty cluster; if you expected existing logs, stop clogd and "
+	                             "check --data and --join"));
+	return joins ? begin_empty(cluster, err) : found(cluster, err);
 }
 
 static int open_parts(struct cluster *cluster, const struct cluster_options *options, struct clog_error *err)

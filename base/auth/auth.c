@@ -26,19 +26,21 @@ static bool is_shut_out(const struct auth_policy *policy, const struct auth_prin
 	return policy->closed && principal->kind == AUTH_USER && principal->uid != policy->owner;
 }
 
+static bool mode_admits(const struct auth_policy *policy, const struct auth_principal *user, enum auth_action action)
+{
+	const mode_t class = user->uid == policy->owner ? 0100 : user->gid == policy->group ? 0010 : 0001;
+	return (auth_classes(policy, action) & class) != 0;
+}
+
 int auth_authorize(const struct auth_policy *policy, const struct auth_principal *principal, enum auth_action action,
                    const char *log)
 {
 	if (principal->kind == AUTH_USER) {
 		if (principal->uid == 0)
 			return 0;
-		if (is_shut_out(policy, principal))
+		if (is_shut_out(policy, principal) || !mode_admits(policy, principal, action))
 			return -EACCES;
-		const bool owns = principal->uid == policy->owner;
-		const mode_t class = owns ? 0100 : principal->gid == policy->group ? 0010 : 0001;
-		if (!(auth_classes(policy, action) & class))
-			return -EACCES;
-		if (owns)
+		if (principal->uid == policy->owner)
 			return 0;
 	}
 	if (action == AUTH_READ && access_permits(policy->access, principal, AUTH_CONSUME, log) == 0)
@@ -72,6 +74,39 @@ static const char *describe(const struct auth_principal *principal, char text[AU
 	return text;
 }
 
+/* Whether the mode denies the named action. For NULL: whether it denies all actions, or one that a rule grants. */
+static bool mode_excludes(const struct auth_policy *policy, const struct auth_principal *user, const char *name,
+                          const char *log)
+{
+	bool all = true;
+	for (enum auth_action action = 0; action < AUTH_ACTION_COUNT; action++) {
+		if (name != NULL && strcmp(name, auth_action_name(action)) != 0)
+			continue;
+		if (mode_admits(policy, user, action))
+			all = false;
+		else if (access_permits(policy->access, user, action, log) == 0)
+			return true;
+	}
+	return all;
+}
+
+static const char *advise_user(const struct auth_policy *policy, const struct auth_principal *user, const char *action,
+                               const char *log)
+{
+	if (is_shut_out(policy, user))
+		return ": clogd was started without --allow-other, so other users have no access; run as its user, or "
+		       "restart it with that option";
+	if (!mode_excludes(policy, user, action, log))
+		return "; ask an administrator to add a rule to the access list (see 'clog help acl')";
+	if (action != NULL && strcmp(action, auth_action_name(AUTH_ADMIN)) == 0)
+		return ": among local users, only root and clogd's --owner have it; run as one of them, or use a token";
+	if (user->gid == (gid_t)-1)
+		return ": clogd's --mode excludes this user, whatever the access list says (over TCP, its group bits "
+		       "do not count); use a token from 'clog token create'";
+	return ": clogd's --mode excludes this user, whatever the access list says; admit the user's group with "
+	       "--owner USER:GROUP --mode 660, or use a token";
+}
+
 char *auth_refusal_on(const struct auth_policy *policy, const struct auth_principal *principal, const char *action,
                       const char *log, char text[AUTH_REFUSAL_SIZE])
 {
@@ -81,8 +116,8 @@ char *auth_refusal_on(const struct auth_policy *policy, const struct auth_princi
 		snprintf(lack, sizeof lack, "lacks the right '%s'", action);
 	if (log != NULL && strcmp(log, "log") != 0)
 		snprintf(where, sizeof where, " on the log '%.255s'", log);
-	if (is_shut_out(policy, principal))
-		advice = ": clogd was started without --allow-other, so other users have no access";
+	if (principal->kind == AUTH_USER)
+		advice = advise_user(policy, principal, action, log);
 	else if (principal->kind == AUTH_ANONYMOUS)
 		advice = "; send a token, or add a rule for 'anonymous' to the access list";
 	snprintf(text, AUTH_REFUSAL_SIZE, "%s %s%s%s", describe(principal, name), lack, where, advice);

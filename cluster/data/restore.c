@@ -51,8 +51,7 @@ static int expect_empty(struct cluster_restore *restore, struct clog_error *err)
 		return clog_error_set(err, rc, "%s: %s", restore->data, strerror(-rc));
 	if (found[0] != '\0')
 		return clog_error_set(err, -ENOTEMPTY,
-		                      "%s is not empty (it contains '%s'); restore into an empty folder (if a restore "
-		                      "was interrupted, delete its files first)",
+		                      "%s is not empty (it contains '%s'); restore into an empty folder or a new one",
 		                      restore->data, found);
 	return 0;
 }

@@ -228,19 +228,21 @@ bool join_result(struct cluster *cluster, const struct message_result *result)
 		return false;
 	cluster->members.join_number = 0;
 	if (result->status == -ENOENT && !is_in(cluster))
-		tell_refusal(
-			cluster, result->status,
-			"this member was removed from the cluster; to join again, start it with an empty data folder");
+		tell_refusal(cluster, result->status,
+		             "this member was removed from the cluster; to join again, start it with --join and an "
+		             "empty data folder");
 	if (result->status == 0)
 		cluster->members.admitted = true;
 	else if (result->status == -ENOENT)
 		leave(cluster);
 	else if (result->status == -EEXIST)
 		tell_refusal(cluster, result->status,
-		             "a running member of the cluster already has this name; choose another --name");
+		             "a running member of the cluster already has this name; choose another --name, and a new "
+		             "--data folder for it");
 	else if (result->status == -ENOSPC)
 		tell_refusal(cluster, result->status,
-		             "the cluster already has the maximum number of members; remove one first");
+		             "the cluster already has the maximum number of members; check --join, or remove one that "
+		             "is no longer needed");
 	return true;
 }
 

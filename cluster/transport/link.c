@@ -45,10 +45,12 @@ static void wait(struct link *link)
 static void complain(struct link *link, const char *place, const char *sentence)
 {
 	uint64_t count;
+	const char *const advice = link->member == 0 ? "check that --join names the --peer address of a running member"
+	                                             : "check that the member is running and reachable at this address";
 	if (!link->only_asks && notice_due(link->transport, place, sentence, &count))
 		observe_event(OBSERVE_WARNING, "peer_unreachable", OBSERVE_NUMBER("member", link->member),
 		              OBSERVE_TEXT("address", place), OBSERVE_TEXT("reason", sentence),
-		              OBSERVE_NUMBER("count", count));
+		              OBSERVE_NUMBER("count", count), OBSERVE_TEXT("advice", advice));
 }
 
 static void dial_next(struct link *link);

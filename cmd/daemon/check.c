@@ -13,6 +13,7 @@
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <unistd.h>
 
 static void give_up(int number)
@@ -38,10 +39,14 @@ static int read_options_of(pid_t pid, struct options *options, struct clog_error
 	int argc = 0;
 	char **argv = NULL;
 	int status = reload_imitate(pid, &argc, &argv, err);
-	if (status == 0)
-		status = options_read(options, argc, argv, options_environment, NULL, err);
-	if (status == 0 && options->action != OPTIONS_RUN)
-		return clog_error_set(err, -EINVAL, "process %d is not a running clogd", (int)pid);
+	if (status != 0)
+		return status;
+	status = options_read(options, argc, argv, options_environment, NULL, err);
+	/* Do not report another program's arguments as invalid options. */
+	if (status == 0 ? options->action != OPTIONS_RUN
+	                : options->config == NULL && (argc == 0 || strstr(argv[0], "clogd") == NULL))
+		return clog_error_set(err, -EINVAL, "process %d is not a running clogd; find its id with 'pidof clogd'",
+		                      (int)pid);
 	options->action = OPTIONS_CHECK;
 	return status;
 }

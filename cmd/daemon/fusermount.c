@@ -40,12 +40,15 @@ int fusermount_check(const char *folder, bool served, bool allow_other, struct c
 		return 0;
 	if (prctl(PR_GET_NO_NEW_PRIVS, 0, 0, 0, 0) == 1 || prctl(PR_CAPBSET_READ, CAP_SYS_ADMIN, 0, 0, 0) == 0)
 		return clog_error_set(err, -EPERM,
-		                      "%s: not permitted to mount: neither clogd nor fusermount3 has CAP_SYS_ADMIN",
+		                      "%s: not permitted to mount: neither clogd nor fusermount3 has CAP_SYS_ADMIN; "
+		                      "grant it, or run without --mount",
 		                      folder);
 	if (allow_other && !others_are_allowed())
 		return clog_error_set(err, -EPERM, "%s: --allow-other needs user_allow_other in " CONFIGURATION,
 		                      folder);
 	if (!served && access(folder, W_OK) != 0 && (errno == EACCES || errno == EPERM))
-		return clog_error_set(err, -EACCES, "%s: fusermount3 needs write access to the mount point", folder);
+		return clog_error_set(
+			err, -EACCES,
+			"%s: fusermount3 needs write access to the mount point; choose a folder that you own", folder);
 	return 0;
 }

@@ -1,9 +1,11 @@
 #include "cmd/daemon/member.h"
 
+#include "base/error/advice.h"
 #include "base/error/error.h"
 #include "base/observe/observe.h"
 #include "base/tls/tls.h"
 #include "cluster/cluster.h"
+#include "cmd/daemon/running.h"
 #include "cmd/options/options.h"
 #include "log/space.h"
 
@@ -47,7 +49,8 @@ static int take_certificate(const struct tls_context *tls, const char *folder, s
 		                      folder, identity->name);
 	if (options->name != NULL && strcmp(options->name, identity->name) != 0)
 		return clog_error_set(err, -EACCES,
-		                      "%s: the certificate belongs to member '%s', but this member is named '%s'",
+		                      "%s: the certificate belongs to member '%s', but this member is named '%s'; pass "
+		                      "its own folder to --tls, or correct --name",
 		                      folder, identity->name, options->name);
 	options->cluster = identity->cluster;
 	options->name = identity->name;
@@ -117,18 +120,29 @@ static struct log_disk *choose_disk(const char *data)
 	return disk;
 }
 
+static int refuse_second(const struct options *told, struct clog_error *err)
+{
+	char who[48] = "its process is not visible here";
+	const pid_t holder = running_holder(told->data);
+	if (holder != 0)
+		snprintf(who, sizeof who, "process %d", (int)holder);
+	return clog_error_set(
+		err, -EBUSY,
+		"%s: the data folder is in use by another clogd (%s); give a second member its own --data, or, to "
+		"restart this one, stop it first with SIGTERM%s",
+		told->data, who,
+		told->mount_count > 0 && running_lost_mount(holder, told->mounts[0])
+			? ". umount does not stop it while another mount namespace has a copy of its mount"
+			: "");
+}
+
 int member_open(struct cluster **cluster, const struct options *told, const struct tls_context *tls,
                 struct cluster_host *host, struct clog_error *err)
 {
 	host->disk = choose_disk(told->data);
 	const int status = run(told, tls, open_step, host, err);
 	*cluster = host->cluster;
-	if (status == -EBUSY && told->mount_count > 0)
-		return clog_error_set(err, status,
-		                      "%s: the data folder is in use by another clogd. umount does not stop it while a "
-		                      "container or another mount namespace has a copy of its mount; SIGTERM does",
-		                      told->data);
-	return status;
+	return status == -EBUSY ? refuse_second(told, err) : status;
 }
 
 /* ---- Checking ---- */
@@ -139,6 +153,8 @@ static int check_rights(const char *data, struct clog_error *err)
 	static const char *const names[] = {"", "/lock", "/vote", "/log"};
 	char path[PATH_MAX];
 	struct stat attr;
+	if (stat(data, &attr) == 0 && !S_ISDIR(attr.st_mode))
+		return clog_error_set(err, -ENOTDIR, "%s: %s", data, strerror(ENOTDIR));
 	for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
 		snprintf(path, sizeof path, "%s%s", data, names[i]);
 		if (eaccess(path, R_OK | W_OK) != 0 && (errno != ENOENT || lstat(path, &attr) == 0))
@@ -171,6 +187,6 @@ int member_check(const struct options *told, struct tls_context *tls, struct soc
 		.network = {.listen = told->peer, .address = told->advertise, .tls_folder = told->tls, .tls = tls},
 		.with_log = told->action == OPTIONS_CHECK,
 		.listener = listener};
-	const int status = check_rights(told->data, err);
+	const int status = clog_error_advise_folder(err, check_rights(told->data, err));
 	return status == 0 ? run(told, tls, inspect_step, &inspection, err) : status;
 }

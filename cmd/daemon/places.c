@@ -1,6 +1,7 @@
 #include "cmd/daemon/places.h"
 
 #include "base/auth/auth.h"
+#include "base/error/advice.h"
 #include "base/error/error.h"
 #include "cmd/daemon/folders.h"
 #include "cmd/options/options.h"
@@ -85,7 +86,9 @@ int places_check(struct places *places, const struct options *options, struct cl
 	for (size_t i = 0; i < options->mount_count; i++)
 		if (handover_at(&places->handover, options->mounts[i]) == NULL)
 			folders[count++] = options->mounts[i];
-	return folders_check_all(options->data, folders, count, err);
+	const int status = folders_check_all(options->data, folders, count, err);
+	return clog_error_advise(
+		err, status, status == -EINVAL ? "give each --mount a separate folder, next to the data folder" : NULL);
 }
 
 int places_mount(struct places *places, struct uv_loop_s *loop, struct service *service, const struct options *options,

@@ -1,6 +1,7 @@
 #include "cmd/daemon/ports.h"
 
 #include "base/channel/channel.h"
+#include "base/error/advice.h"
 #include "base/error/error.h"
 #include "cmd/daemon/running.h"
 
@@ -132,14 +133,20 @@ static int check_port(const struct port *ports, size_t number, pid_t running, st
 	for (const struct port *other = ports; other < port; other++) {
 		const struct endpoint taken = endpoint_of(&other->address);
 		if (other->address.ss_family != AF_UNSPEC && collide(&wanted, &taken))
-			return clog_error_set(err, -EADDRINUSE, "%s %s: address already in use by %s", port->option,
-			                      text, other->option);
+			return clog_error_set(err, -EADDRINUSE,
+			                      "%s %s: address already in use by %s; give each its own port",
+			                      port->option, text, other->option);
 	}
 	const int status = try_bind(&port->address);
 	if (status == 0 || (status == -EADDRINUSE && will_be_free(&wanted, running)))
 		return 0;
-	return clog_error_set(err, status, "%s %s: cannot listen on this address: %s", port->option, text,
-	                      strerror(-status));
+	clog_error_set(err, status, "%s %s: cannot listen on this address: %s", port->option, text, strerror(-status));
+	if (status == -EADDRINUSE)
+		return clog_error_advise(err, status,
+		                         "choose another port, or see which process has it with 'ss -ltnp'");
+	if (status == -EACCES)
+		return clog_error_advise(err, status, "choose a port above 1023, which needs no privileges");
+	return clog_error_advise(err, status, "use one of this machine's addresses (see 'ip address')");
 }
 
 int ports_check(const struct port *ports, size_t count, pid_t running, struct clog_error *err)

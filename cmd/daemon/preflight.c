@@ -1,6 +1,7 @@
 #include "cmd/daemon/preflight.h"
 
 #include "base/channel/channel.h"
+#include "base/error/advice.h"
 #include "base/error/error.h"
 #include "base/fileset/fileset.h"
 #include "base/observe/observe.h"
@@ -50,7 +51,7 @@ static int check_keys(const struct options *options, const struct tls_context *t
 		return clog_error_set(err, -ENOMEM, "out of memory");
 	const int status = auth_access_keys(access, &issuer, err);
 	auth_access_destroy(access);
-	return status;
+	return clog_error_advise(err, status, "--jwt-keys needs a folder with the issuer's public keys");
 }
 
 static int check_listener(const char *service, const char *listen, const struct options *options, struct port *port,
@@ -61,7 +62,7 @@ static int check_listener(const char *service, const char *listen, const struct 
 		return 0;
 	int status = channel_look_up(listen, &port->address, err);
 	if (status != 0)
-		return status;
+		return clog_error_advise(err, status, "use a name or an address of this machine, such as 127.0.0.1");
 	status = channel_admit(service, listen, options->tls != NULL || options->plaintext.count > 0, &port->address,
 	                       &why);
 	return status < 0 ? clog_error_set(err, status,
@@ -112,6 +113,9 @@ int preflight_run(const struct options *options, struct handover *handover, pid_
 		[PEER] = {"--peer"}, [GRPC] = {"--grpc"}, [HTTP] = {"--http"}, [KAFKA] = {"--kafka"}};
 	const pid_t running = running_holder(options->data);
 	int status = options->tls == NULL ? 0 : tls_context_load(tls, options->tls, err);
+	clog_error_advise(err, status,
+	                  "--tls needs this member's folder with ca.pem, cert.pem and key.pem, readable by this user "
+	                  "(see 'clog help cert')");
 	if (status == 0)
 		status = member_check(options, *tls, &ports[PEER].address, err);
 	if (status == 0)

@@ -21,7 +21,8 @@
 static int refuse(pid_t pid, struct clog_error *err)
 {
 	const int error = errno == ENOENT ? ESRCH : errno;
-	return clog_error_set(err, -error, "process %d: %s", (int)pid, strerror(error));
+	return clog_error_set(err, -error, "process %d: %s; pass the id of a running clogd (see 'pidof clogd')",
+	                      (int)pid, strerror(error));
 }
 
 int reload_imitate(pid_t pid, int *argc, char ***argv, struct clog_error *err)

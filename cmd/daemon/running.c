@@ -146,13 +146,23 @@ bool running_has_open(pid_t pid, const char *target)
 	return pid > 0 && any_descriptor(pid, has_target, target);
 }
 
+static bool is_mounted(const char *mount)
+{
+	struct statfs filesystem;
+	return statfs(mount, &filesystem) == 0 && filesystem.f_type == FUSE_SUPER_MAGIC;
+}
+
+bool running_lost_mount(pid_t pid, const char *mount)
+{
+	char path[PATH_MAX];
+	return realpath(mount, path) != NULL && running_has_open(pid, path) && !is_mounted(path);
+}
+
 /* Polls the lock itself, because /proc/locks may omit a line while other locks change. */
 void running_await_stop(const char *data, const char *mount)
 {
 	char path[PATH_MAX];
-	struct statfs filesystem;
-	if ((statfs(mount, &filesystem) == 0 && filesystem.f_type == FUSE_SUPER_MAGIC) ||
-	    snprintf(path, sizeof path, "%s/lock", data) >= (int)sizeof path)
+	if (is_mounted(mount) || snprintf(path, sizeof path, "%s/lock", data) >= (int)sizeof path)
 		return;
 	const int lock = open(path, O_RDONLY | O_CLOEXEC);
 	if (lock < 0)

@@ -19,6 +19,8 @@ pid_t running_holder(const char *data);
 /* Whether a process has a descriptor whose link in /proc is `target`: a resolved path, or "socket:[INODE]". Also true
  * if /proc denies access. False for pid 0. */
 bool running_has_open(pid_t pid, const char *target);
+/* Whether the process still serves a mount on this folder, although it was unmounted here. */
+bool running_lost_mount(pid_t pid, const char *mount);
 /* Waits up to RUNNING_STOP_MS for the data folder's lock to be released, unless `mount` is still mounted. Unmounting
  * stops a clogd, but umount(8) returns before that clogd has released its data folder. */
 void running_await_stop(const char *data, const char *mount);

@@ -2,6 +2,7 @@
 
 #include "base/error/error.h"
 #include "base/parse/parse.h"
+#include "cmd/options/guess.h"
 #include "cmd/options/misread.h"
 
 #include <errno.h>
@@ -121,8 +122,9 @@ static int refuse_value(cyaml_err_t status, const struct complaint *complaint, c
 	if (strcmp(field->key, MOUNTS_KEY) == 0)
 		return clog_error_set(err, -EINVAL, "%s: %s must be one folder, or a list of at most %d", place,
 		                      field->key, CONFIG_MOUNTS_MAX);
-	return clog_error_set(err, -EINVAL, "%s: %s must be a single value, not a list or a mapping", place,
-	                      field->key);
+	return clog_error_set(err, -EINVAL, "%s: %s must be a single value, not a list or a mapping; write '%s: %s'",
+	                      place, field->key, field->key,
+	                      strcmp(field->key, "join") == 0 ? "HOST:PORT,HOST:PORT" : "VALUE");
 }
 
 /* The line of a fault that is not in a value, for which libcyaml names the key before it. 0: not known. */
@@ -141,7 +143,8 @@ static int refuse(cyaml_err_t status, const struct complaint *complaint, unsigne
 	const bool value = status == CYAML_ERR_INVALID_VALUE || status == CYAML_ERR_STRING_LENGTH_MIN ||
 	                   status == CYAML_ERR_STRING_LENGTH_MAX || status == CYAML_ERR_SEQUENCE_ENTRIES_MIN ||
 	                   status == CYAML_ERR_SEQUENCE_ENTRIES_MAX;
-	char place[CLOG_ERROR_TEXT_SIZE];
+	const char *const key = after(complaint->reason, "key: ");
+	char place[CLOG_ERROR_TEXT_SIZE], advice[GUESS_SIZE];
 	if (exact > 0)
 		snprintf(place, sizeof place, "%s, line %u", path, exact);
 	else if (complaint->line > 0)
@@ -152,12 +155,14 @@ static int refuse(cyaml_err_t status, const struct complaint *complaint, unsigne
 		return refuse_value(status, complaint, place, err);
 	switch (status) {
 	case CYAML_ERR_INVALID_KEY:
-		return clog_error_set(err, -EINVAL, "%s: unknown key '%s'", place, after(complaint->reason, "key: "));
+		return clog_error_set(err, -EINVAL, "%s: unknown key '%s'; %s", place, key,
+		                      guess_option(key, "", "the keys are the options in 'clogd --help'", advice));
 	case CYAML_ERR_LIBYAML_PARSER:
-		return clog_error_set(err, -EINVAL, "%s: invalid YAML: %s", place,
-		                      after(complaint->reason, "libyaml: "));
+		return clog_error_set(err, -EINVAL, "%s: invalid YAML: %s; write one 'key: value' per line, unindented",
+		                      place, after(complaint->reason, "libyaml: "));
 	case CYAML_ERR_UNEXPECTED_EVENT:
-		return clog_error_set(err, -EINVAL, "%s: %s is set more than once", place, complaint->key);
+		return clog_error_set(err, -EINVAL, "%s: %s is set more than once; keep one line", place,
+		                      complaint->key);
 	case CYAML_ERR_ALIAS:
 		return clog_error_set(err, -EINVAL, "%s: YAML aliases are not supported", place);
 	case CYAML_ERR_OOM:
@@ -263,7 +268,9 @@ int config_load(struct config *config, const char *path, struct clog_error *err)
 		clog_error_set(err, status, "%s: the configuration file is too large (at most %u bytes)", path,
 		               CONFIG_FILE_SIZE_MAX);
 	else if (status < 0)
-		clog_error_set(err, status, "%s: cannot read the configuration file: %s", path, strerror(-status));
+		clog_error_set(err, status,
+		               "%s: cannot read the configuration file: %s; pass a readable YAML file to --config",
+		               path, strerror(-status));
 	else
 		status = config_parse(config, path, text, size, err);
 	free(text);

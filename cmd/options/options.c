@@ -2,6 +2,7 @@
 
 #include "base/error/error.h"
 #include "base/parse/parse.h"
+#include "cmd/options/guess.h"
 #include "cmd/options/owner.h"
 #include "cmd/options/writing.h"
 #include "net/kafka/kafka.h"
@@ -182,7 +183,10 @@ static int check(enum key key, const char *text, const char *label, struct clog_
 		                      label, text, CONFIG_NAME_SIZE - 1);
 	if ((key == PEER || key == ADVERTISE || key == GRPC || key == HTTP || key == KAFKA || key == KAFKA_ADVERTISE) &&
 	    !is_address(text, strlen(text)))
-		return clog_error_set(err, -EINVAL, "%s: invalid address '%s': expected HOST:PORT", label, text);
+		return clog_error_set(err, -EINVAL,
+		                      "%s: invalid address '%s': expected HOST:PORT, such as 127.0.0.1:8080 (no "
+		                      "scheme; ports 1 to 65535)",
+		                      label, text);
 	if (key == KAFKA_ADVERTISE && options_is_everywhere(text))
 		return clog_error_set(err, -EINVAL,
 		                      "%s: clients cannot connect to the wildcard address '%s'; specify a host name or "
@@ -227,15 +231,16 @@ static int add_mount(struct source *source, const char *text, const char *label,
 	return 0;
 }
 
-static int refuse_argument(int found, char *argv[], struct clog_error *err)
+static int refuse_argument(int found, const char *word, struct clog_error *err)
 {
+	char advice[GUESS_SIZE];
 	if (optopt >= LONG && found == ':')
-		return clog_error_set(err, -EINVAL, "--%s needs a value", long_options[optopt - LONG].name);
+		return clog_error_set(err, -EINVAL, "--%s needs a value; see 'clogd --help'",
+		                      long_options[optopt - LONG].name);
 	if (optopt >= LONG)
 		return clog_error_set(err, -EINVAL, "--%s takes no value", long_options[optopt - LONG].name);
-	if (optopt != 0)
-		return clog_error_set(err, -EINVAL, "unknown option '-%c'; see 'clogd --help'", optopt);
-	return clog_error_set(err, -EINVAL, "unknown option '%s'; see 'clogd --help'", argv[optind - 1]);
+	return clog_error_set(err, -EINVAL, "unknown option '%s'; %s", word,
+	                      guess_option(word, "--", "see 'clogd --help' for all options", advice));
 }
 
 static int take_reload(struct options *options, const char *text, struct clog_error *err)
@@ -243,7 +248,7 @@ static int take_reload(struct options *options, const char *text, struct clog_er
 	char *end;
 	const long pid = strtol(text, &end, 10);
 	if (*end != '\0' || pid <= 0 || pid > INT_MAX)
-		return clog_error_set(err, -EINVAL, "--reload: '%s' is not a process id", text);
+		return clog_error_set(err, -EINVAL, "--reload: '%s' is not a process id; see 'pidof clogd'", text);
 	options->action = OPTIONS_RELOAD;
 	options->reload = (pid_t)pid;
 	return 0;
@@ -256,9 +261,9 @@ static int take_arguments(struct source *source, struct options *options, int ar
 	*action = OPTIONS_RUN;
 	opterr = 0;
 	optind = 0; /* from the beginning, for a second call */
-	for (int found; (found = getopt_long(argc, argv, "+:", long_options, NULL)) != -1;) {
+	for (int found, at = 1; (found = getopt_long(argc, argv, "+:", long_options, NULL)) != -1; at = optind) {
 		if (found < LONG)
-			return refuse_argument(found, argv, err);
+			return refuse_argument(found, argv[at], err);
 		const int option = found - LONG;
 		if (option == HELP || option == VERSION) {
 			*action = option == HELP ? OPTIONS_HELP : OPTIONS_VERSION;
@@ -282,7 +287,8 @@ static int take_arguments(struct source *source, struct options *options, int ar
 			return status;
 	}
 	if (optind < argc)
-		return clog_error_set(err, -EINVAL, "unexpected argument '%s'; see 'clogd --help'", argv[optind]);
+		return clog_error_set(err, -EINVAL, "unexpected argument '%s'; %s", argv[optind],
+		                      guess_argument(argv[optind - 1]));
 	return 0;
 }
 
@@ -456,7 +462,7 @@ int options_read(struct options *options, int argc, char *argv[], options_lookup
 	fill(options, texts);
 	if (options->data == NULL)
 		return clog_error_set(err, -EINVAL,
-		                      "no data folder: pass --data DIR, or set 'data' in the configuration");
+		                      "no data folder: pass --data DIR, or --config FILE with a line 'data: DIR'");
 	if (options->peer == NULL && (options->join != NULL || options->advertise != NULL))
 		return clog_error_set(
 			err, -EINVAL,

@@ -31,7 +31,7 @@ static int find_group(const char *name, const char *label, gid_t *group, struct 
 	if (found != NULL)
 		*group = found->gr_gid;
 	else if (!read_id(name, group))
-		return clog_error_set(err, -EINVAL, "%s: unknown group '%s'", label, name);
+		return clog_error_set(err, -EINVAL, "%s: unknown group '%s'; see 'getent group'", label, name);
 	return 0;
 }
 
@@ -41,7 +41,7 @@ static int find_user(const char *name, bool group_needed, const char *label, uid
 {
 	const struct passwd *found = getpwnam(name);
 	if (found == NULL && !read_id(name, user))
-		return clog_error_set(err, -EINVAL, "%s: unknown user '%s'", label, name);
+		return clog_error_set(err, -EINVAL, "%s: unknown user '%s'; see 'getent passwd'", label, name);
 	if (found == NULL)
 		found = getpwuid(*user);
 	if (found == NULL && group_needed)

@@ -1,5 +1,6 @@
 #include "fs/mount/connection.h"
 
+#include "base/error/advice.h"
 #include "base/error/error.h"
 #include "base/observe/observe.h"
 #include "fs/caller/inquiry.h"
@@ -110,8 +111,10 @@ static int mount_session(struct fs *fs, const struct fs_options *options, struct
 		if (geteuid() != 0 && complaint[0] == '\0')
 			return clog_error_set(err, rc, "%s: fusermount3 failed to mount; see its message above",
 			                      fs->folder.path);
-		return clog_error_set(err, rc, "%s: mounting failed: %s", fs->folder.path,
-		                      complaint[0] != '\0' ? complaint : strerror(-rc));
+		return clog_error_set(
+			err, rc,
+			"%s: mounting failed: %s; it needs the package fuse3 and, in a container, CAP_SYS_ADMIN",
+			fs->folder.path, complaint[0] != '\0' ? complaint : strerror(-rc));
 	}
 	const int rc = use_descriptor(fs, options->device != 0 ? options->device : fuse_session_fd(fs->session));
 	return rc != 0 ? clog_error_set(err, rc, "/dev/fuse: %s", strerror(-rc)) : 0;
@@ -133,23 +136,36 @@ static int note_mount(struct fs *fs, const struct fs_options *options)
 	return 0;
 }
 
+static int check_device(struct clog_error *err)
+{
+	const int rc = kernel_check_device(err);
+	if (rc == -EACCES)
+		return clog_error_advise(err, rc,
+		                         "mounting needs read and write access to this device: have root run 'chmod "
+		                         "666 /dev/fuse', its usual mode");
+	return clog_error_advise(
+		err, rc,
+		rc == -EPERM ? "a container or sandbox blocks the device: start it with --device /dev/fuse" : NULL);
+}
+
 int fs_check(const char *folder, bool served, struct clog_error *err)
 {
-	int rc = kernel_check_device(err);
+	int rc = check_device(err);
 	if (rc == 0)
 		rc = kernel_check_limit(err);
-	return rc == 0 ? folder_check(folder, served, err) : rc;
+	return rc == 0 ? clog_error_advise_folder(err, folder_check(folder, served, err)) : rc;
 }
 
 int connection_make(struct fs *fs, const struct fs_options *options, struct clog_error *err)
 {
 	const bool made = options->device != 0;
-	int rc = made ? 0 : kernel_check_device(err);
+	int rc = made ? 0 : check_device(err);
 	if (rc == 0)
 		rc = kernel_check_limit(err);
 	if (rc == 0)
 		rc = made ? folder_name(&fs->folder, options->folder, err)
-		          : folder_prepare(&fs->folder, options->folder, options->guard, err);
+		          : clog_error_advise_folder(err,
+		                                     folder_prepare(&fs->folder, options->folder, options->guard, err));
 	if (rc != 0)
 		return rc;
 	fs->patience_ms = kernel_patience_ms();

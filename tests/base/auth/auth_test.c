@@ -94,9 +94,9 @@ static void a_closed_log_is_root_s_and_the_owner_s_alone(void **state)
 		assert_int_equal(auth_authorize(&policy, &other, action, "log"), -EACCES);
 	}
 	assert_int_equal(auth_authorize_any(&policy, &other, "log"), -EACCES);
-	assert_string_equal(
-		auth_refusal_on(&policy, &other, "consume", NULL, text),
-		"user 300 lacks the right 'consume': clogd was started without --allow-other, so other users have no access");
+	assert_string_equal(auth_refusal_on(&policy, &other, "consume", NULL, text),
+	                    "user 300 lacks the right 'consume': clogd was started without --allow-other, so other "
+	                    "users have no access; run as its user, or restart it with that option");
 	assert_string_equal(auth_refusal_on(&policy, &n1, NULL, NULL, text), "the certificate 'n1' has no rights");
 	assert_string_equal(auth_refusal_on(&policy, &n1, "admin", "jobs", text),
 	                    "the certificate 'n1' lacks the right 'admin' on the log 'jobs'");

@@ -155,20 +155,24 @@ static void a_file_that_says_nothing_is_accepted(void **state)
 static void an_unknown_key_is_named(void **state)
 {
 	(void)state;
-	refuse_text("data: mont\nmount: [mont]\n# mont: /x\n\n\nmont: /y\n", "c.yaml, line 6: unknown key 'mont'");
+	refuse_text("data: mont\nmount: [mont]\n# mont: /x\n\n\nmont: /y\n",
+	            "c.yaml, line 6: unknown key 'mont'; did you mean 'mount'?");
 	refuse_text("data: /x\n# a\n# b\nname y\n\npeer: a:1\n",
-	            "c.yaml, line 4: invalid YAML: could not find expected ':'");
-	refuse_text("date: /x\n", "c.yaml, line 1: unknown key 'date'");
-	refuse_text("data: /x\n\nmont: /y\n", "c.yaml, line 3: unknown key 'mont'");
-	refuse_text("data: /x\nname: y\nDATA: /y\n", "c.yaml, line 3: unknown key 'DATA'");
-	refuse_text("data: /x\nconfig: other.yaml\n", "c.yaml, line 2: unknown key 'config'");
-	refuse_text("<<: {data: /x}\n", "c.yaml, line 1: unknown key '<<'");
+	            "c.yaml, line 4: invalid YAML: could not find expected ':'; write one 'key: value' per line, "
+	            "unindented");
+	refuse_text("date: /x\n", "c.yaml, line 1: unknown key 'date'; did you mean 'data'?");
+	refuse_text("data: /x\n\nmont: /y\n", "c.yaml, line 3: unknown key 'mont'; did you mean 'mount'?");
+	refuse_text("data: /x\nname: y\nDATA: /y\n", "c.yaml, line 3: unknown key 'DATA'; did you mean 'data'?");
+	refuse_text("data: /x\nconfig: other.yaml\n",
+	            "c.yaml, line 2: unknown key 'config'; this option works only on the command line");
+	refuse_text("<<: {data: /x}\n", "c.yaml, line 1: unknown key '<<'; the keys are the options in 'clogd --help'");
 }
 
 static void a_value_of_another_type_is_named_with_its_line(void **state)
 {
 	(void)state;
-	refuse_text("name: x\ndata: [/x]\n", "c.yaml, line 2: data must be a single value, not a list or a mapping");
+	refuse_text("name: x\ndata: [/x]\n",
+	            "c.yaml, line 2: data must be a single value, not a list or a mapping; write 'data: VALUE'");
 	refuse_text("mount: {a: b}\n", "c.yaml, line 1: mount must be one folder, or a list of at most 8");
 	refuse_text("name: x\nguard: maybe\n", "c.yaml, line 2: guard must be yes or no");
 	refuse_text("guard: 2\n", "c.yaml, line 1: guard must be yes or no");
@@ -196,9 +200,9 @@ static void mount_may_be_a_list(void **state)
 	refuse_text("name: x\nmount: []\n", "c.yaml, line 2: mount must be one folder, or a list of at most 8");
 	refuse_text("mount:\n- /a\n- [/b]\n", "c.yaml, line 2: mount must be one folder, or a list of at most 8");
 	refuse_text("mount: [/a, '']\n", "c.yaml, line 1: mount must not be empty");
-	refuse_text("mount: [/a]\nmont: /y\n", "c.yaml, line 2: unknown key 'mont'");
+	refuse_text("mount: [/a]\nmont: /y\n", "c.yaml, line 2: unknown key 'mont'; did you mean 'mount'?");
 	refuse_text("mount: [/a]\nguard: maybe\n", "c.yaml, line 2: guard must be yes or no");
-	refuse_text("mount: [/a]\nmount: /b\n", "c.yaml, line 2: mount is set more than once");
+	refuse_text("mount: [/a]\nmount: /b\n", "c.yaml, line 2: mount is set more than once; keep one line");
 }
 
 static void an_empty_value_is_named(void **state)
@@ -228,8 +232,9 @@ static void a_value_may_be_as_long_as_a_path_and_no_longer(void **state)
 static void a_key_given_twice_is_named(void **state)
 {
 	(void)state;
-	refuse_text("data: /x\nname: a\ndata: /y\n", "c.yaml, line 3: data is set more than once");
-	refuse_text("data: /x\nhttp: a:1\nhttp: b:2\nhttp: c:3\n", "c.yaml, line 4: http is set more than once");
+	refuse_text("data: /x\nname: a\ndata: /y\n", "c.yaml, line 3: data is set more than once; keep one line");
+	refuse_text("data: /x\nhttp: a:1\nhttp: b:2\nhttp: c:3\n",
+	            "c.yaml, line 4: http is set more than once; keep one line");
 	accept_text("data: /x\nhttp: \"a:1\"\nname: a\nhttp: b:2\n");
 	assert_string_equal(config.http, "b:2");
 }
@@ -247,11 +252,14 @@ static void what_is_not_yaml_is_refused(void **state)
 {
 	(void)state;
 	refuse_text("\t x", "c.yaml, line 1: YAML does not allow tabs for indentation; use spaces");
-	refuse_text("data: /x\n y: z\n",
-	            "c.yaml, line 2: invalid YAML: mapping values are not allowed in this context");
-	refuse_text("name: x\ndata: \"/x\n", "c.yaml, line 2: invalid YAML: found unexpected end of stream");
-	refuse_text("data: \xff\xfe\n", "c.yaml: invalid YAML: invalid leading UTF-8 octet");
-	refuse_text("data: \x01\n", "c.yaml: invalid YAML: control characters are not allowed");
+	refuse_text("data: /x\n y: z\n", "c.yaml, line 2: invalid YAML: mapping values are not allowed in this "
+	                                 "context; write one 'key: value' per line, unindented");
+	refuse_text("name: x\ndata: \"/x\n", "c.yaml, line 2: invalid YAML: found unexpected end of stream; write one "
+	                                     "'key: value' per line, unindented");
+	refuse_text("data: \xff\xfe\n",
+	            "c.yaml: invalid YAML: invalid leading UTF-8 octet; write one 'key: value' per line, unindented");
+	refuse_text("data: \x01\n", "c.yaml: invalid YAML: control characters are not allowed; write one 'key: value' "
+	                            "per line, unindented");
 }
 
 static void aliases_are_refused(void **state)
@@ -362,11 +370,15 @@ static void a_missing_file_is_named(void **state)
 	struct clog_error err = {0};
 	char sentence[256];
 	assert_int_equal(config_load(&config, place->path, &err), -ENOENT);
-	snprintf(sentence, sizeof sentence, "%s: cannot read the configuration file: No such file or directory",
+	snprintf(sentence, sizeof sentence,
+	         "%s: cannot read the configuration file: No such file or directory; pass a readable YAML file to "
+	         "--config",
 	         place->path);
 	assert_string_equal(err.text, sentence);
 	assert_int_equal(config_load(&config, place->folder, &err), -EISDIR);
-	snprintf(sentence, sizeof sentence, "%s: cannot read the configuration file: Is a directory", place->folder);
+	snprintf(sentence, sizeof sentence,
+	         "%s: cannot read the configuration file: Is a directory; pass a readable YAML file to --config",
+	         place->folder);
 	assert_string_equal(err.text, sentence);
 }
 

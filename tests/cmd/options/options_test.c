@@ -8,6 +8,11 @@
 #include <string.h>
 #include <unistd.h>
 
+#define LISTENERS "to listen for clients, set the option 'http', 'grpc' or 'kafka' to HOST:PORT"
+#define AFTER_OPTION "check whether an earlier option lacks its value, and write a switch as --NAME or --NAME=no"
+#define ONLY_OPTIONS                                                                                                   \
+	"clogd takes only options with one value each, as in '--data DIR --join A,B'; commands belong to 'clog'"
+
 static void data_alone_is_enough(void **state)
 {
 	(void)state;
@@ -62,7 +67,9 @@ static void kafka_has_defaults_and_bounds(void **state)
 	assert_string_equal(options.kafka_advertise, "n1:19092");
 	assert_int_equal(options.kafka_partitions, 10000);
 	assert_true(options.without_auto_create);
-	refuse_words(WORDS("--kafka", "9092"), WORDS(), "--kafka: invalid address '9092': expected HOST:PORT");
+	refuse_words(WORDS("--kafka", "9092"), WORDS(),
+	             "--kafka: invalid address '9092': expected HOST:PORT, such as 127.0.0.1:8080 (no scheme; ports 1 "
+	             "to 65535)");
 	refuse_words(WORDS("--kafka-partitions", "10001"), WORDS(),
 	             "--kafka-partitions must be a number from 1 to 10000, not '10001'");
 	refuse_words(WORDS("--kafka-partitions", "0"), WORDS(),
@@ -101,7 +108,7 @@ static void help_names_the_options_and_the_rule_for_variables(void **state)
 static void data_is_demanded(void **state)
 {
 	(void)state;
-	const char *const sentence = "no data folder: pass --data DIR, or set 'data' in the configuration";
+	const char *const sentence = "no data folder: pass --data DIR, or --config FILE with a line 'data: DIR'";
 	refuse_words(WORDS(), WORDS(), sentence);
 	refuse_words(WORDS("--mount", "/y"), WORDS("CLOG_DATA", ""), sentence);
 }
@@ -109,30 +116,29 @@ static void data_is_demanded(void **state)
 static void an_unknown_option_is_named(void **state)
 {
 	(void)state;
-	refuse_words(WORDS("--data", "/x", "--port", "80"), WORDS(), "unknown option '--port'; see 'clogd --help'");
-	refuse_words(WORDS("--port=80"), WORDS(), "unknown option '--port=80'; see 'clogd --help'");
-	refuse_words(WORDS("-x"), WORDS(), "unknown option '-x'; see 'clogd --help'");
-	refuse_words(WORDS("--data", "/x", "-vd"), WORDS(), "unknown option '-v'; see 'clogd --help'");
+	refuse_words(WORDS("--data", "/x", "--port", "80"), WORDS(), "unknown option '--port'; " LISTENERS);
+	refuse_words(WORDS("--port=80"), WORDS(), "unknown option '--port=80'; " LISTENERS);
+	refuse_words(WORDS("-x"), WORDS(), "unknown option '-x'; see 'clogd --help' for all options");
+	refuse_words(WORDS("--data", "/x", "-vd"), WORDS(), "unknown option '-vd'; see 'clogd --help' for all options");
 }
 
 static void a_stray_argument_is_named(void **state)
 {
 	(void)state;
-	refuse_words(WORDS("--data", "/x", "/y"), WORDS(), "unexpected argument '/y'; see 'clogd --help'");
-	refuse_words(WORDS("/y", "--data", "/x"), WORDS(), "unexpected argument '/y'; see 'clogd --help'");
-	refuse_words(WORDS("--data", "/x", "--", "--mount"), WORDS(),
-	             "unexpected argument '--mount'; see 'clogd --help'");
-	refuse_words(WORDS("--data", "/x", "-"), WORDS(), "unexpected argument '-'; see 'clogd --help'");
-	refuse_words(WORDS("--data", "/x", ""), WORDS(), "unexpected argument ''; see 'clogd --help'");
+	refuse_words(WORDS("--data", "/x", "/y"), WORDS(), "unexpected argument '/y'; " ONLY_OPTIONS);
+	refuse_words(WORDS("/y", "--data", "/x"), WORDS(), "unexpected argument '/y'; " ONLY_OPTIONS);
+	refuse_words(WORDS("--data", "/x", "--", "--mount"), WORDS(), "unexpected argument '--mount'; " AFTER_OPTION);
+	refuse_words(WORDS("--data", "/x", "-"), WORDS(), "unexpected argument '-'; " ONLY_OPTIONS);
+	refuse_words(WORDS("--data", "/x", ""), WORDS(), "unexpected argument ''; " ONLY_OPTIONS);
 	refuse_words(WORDS("--data", "/x", "--allow-other", "yes"), WORDS(),
-	             "unexpected argument 'yes'; see 'clogd --help'");
+	             "unexpected argument 'yes'; " AFTER_OPTION);
 }
 
 static void a_missing_or_needless_value_is_named(void **state)
 {
 	(void)state;
-	refuse_words(WORDS("--data"), WORDS(), "--data needs a value");
-	refuse_words(WORDS("--data", "/x", "--config"), WORDS(), "--config needs a value");
+	refuse_words(WORDS("--data"), WORDS(), "--data needs a value; see 'clogd --help'");
+	refuse_words(WORDS("--data", "/x", "--config"), WORDS(), "--config needs a value; see 'clogd --help'");
 	refuse_words(WORDS("--help=all"), WORDS(), "--help takes no value");
 }
 
@@ -281,11 +287,19 @@ static void addresses_that_are_none_are_refused(void **state)
 	                                    "n1:-1", "n1:7 ", "::1:7400", "n1:123456"};
 	for (size_t i = 0; i < sizeof wrong / sizeof wrong[0]; i++) {
 		char sentence[256];
-		snprintf(sentence, sizeof sentence, "--peer: invalid address '%s': expected HOST:PORT", wrong[i]);
+		snprintf(sentence, sizeof sentence,
+		         "--peer: invalid address '%s': expected HOST:PORT, such as 127.0.0.1:8080 (no scheme; ports 1 "
+		         "to 65535)",
+		         wrong[i]);
 		refuse_words(WORDS("--data=/x", "--peer", wrong[i]), WORDS(), sentence);
-		snprintf(sentence, sizeof sentence, "--grpc: invalid address '%s': expected HOST:PORT", wrong[i]);
+		snprintf(sentence, sizeof sentence,
+		         "--grpc: invalid address '%s': expected HOST:PORT, such as 127.0.0.1:8080 (no scheme; ports 1 "
+		         "to 65535)",
+		         wrong[i]);
 		refuse_words(WORDS("--data=/x", "--grpc", wrong[i]), WORDS(), sentence);
-		snprintf(sentence, sizeof sentence, "CLOG_ADVERTISE: invalid address '%s': expected HOST:PORT",
+		snprintf(sentence, sizeof sentence,
+		         "CLOG_ADVERTISE: invalid address '%s': expected HOST:PORT, such as 127.0.0.1:8080 (no scheme; "
+		         "ports 1 to 65535)",
 		         wrong[i]);
 		refuse_words(WORDS("--data=/x", "--peer=n:1"), WORDS("CLOG_ADVERTISE", wrong[i]), sentence);
 		snprintf(sentence, sizeof sentence, "--join: invalid address '%s': expected HOST:PORT or dns:NAME:PORT",
@@ -359,9 +373,9 @@ static void an_owner_or_a_mode_that_is_none_is_named(void **state)
 	refuse_words(WORDS("--data=/x"), WORDS("CLOG_MODE", "777"),
 	             "CLOG_MODE: invalid mode '777': expected octal permissions of at most 666, such as 640");
 	refuse_words(WORDS("--data=/x", "--owner", "no-such-user"), WORDS(),
-	             "--owner: unknown user 'no-such-user'");
+	             "--owner: unknown user 'no-such-user'; see 'getent passwd'");
 	refuse_words(WORDS("--data=/x"), WORDS("CLOG_OWNER", "root:no-such-group"),
-	             "CLOG_OWNER: unknown group 'no-such-group'");
+	             "CLOG_OWNER: unknown group 'no-such-group'; see 'getent group'");
 	refuse_words(WORDS("--data=/x", "--mode="), WORDS(), "--mode must not be empty");
 }
 

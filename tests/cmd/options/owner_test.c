@@ -50,17 +50,17 @@ static void names_and_numbers_are_taken(void **state)
 static void who_is_not_here_is_named(void **state)
 {
 	(void)state;
-	refuse("no-such-user", "--owner: unknown user 'no-such-user'");
-	refuse("no-such-user:root", "--owner: unknown user 'no-such-user'");
-	refuse("root:no-such-group", "--owner: unknown group 'no-such-group'");
+	refuse("no-such-user", "--owner: unknown user 'no-such-user'; see 'getent passwd'");
+	refuse("no-such-user:root", "--owner: unknown user 'no-such-user'; see 'getent passwd'");
+	refuse("root:no-such-group", "--owner: unknown group 'no-such-group'; see 'getent group'");
 	refuse(UNKNOWN, "--owner: no user has the id " UNKNOWN ", so there is no default group; specify one as " UNKNOWN
 	                ":GROUP");
-	refuse("-1:0", "--owner: unknown user '-1'");
-	refuse("+1:0", "--owner: unknown user '+1'");
-	refuse("12x:0", "--owner: unknown user '12x'");
-	refuse("4294967295:0", "--owner: unknown user '4294967295'"); /* which would mean none */
-	refuse("0:18446744073709551616", "--owner: unknown group '18446744073709551616'");
-	refuse("root:a:b", "--owner: unknown group 'a:b'");
+	refuse("-1:0", "--owner: unknown user '-1'; see 'getent passwd'");
+	refuse("+1:0", "--owner: unknown user '+1'; see 'getent passwd'");
+	refuse("12x:0", "--owner: unknown user '12x'; see 'getent passwd'");
+	refuse("4294967295:0", "--owner: unknown user '4294967295'; see 'getent passwd'"); /* which would mean none */
+	refuse("0:18446744073709551616", "--owner: unknown group '18446744073709551616'; see 'getent group'");
+	refuse("root:a:b", "--owner: unknown group 'a:b'; see 'getent group'");
 }
 
 static void another_form_is_refused(void **state)

@@ -72,7 +72,7 @@ class Limits(member.MemberTest):
             said += piece
         self.assertEqual(self.member.ended(), 0)
         self.assertEqual(re.findall(rb" event=(\w+) ", said),
-                         [b"mounted", b"started", b"stopping", b"unmounted", b"stopped"])
+                         [b"data_folder_new", b"mounted", b"started", b"stopping", b"unmounted", b"stopped"])
 
     def test_connections_leave_the_log_its_files(self):
         self.member.wrapper = ("prlimit", "--nofile=256:300")

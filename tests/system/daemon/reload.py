@@ -211,7 +211,8 @@ class Reload(member.MemberTest):
         self.assert_refused(self.member.reload(user=()), "run --reload as that user")
         stranger = self.spawn([*AS_SERVICE, "cat"], stdin=subprocess.PIPE)
         until(lambda: member.read(f"/proc/{stranger.pid}/cmdline") == b"cat\0", what="it runs")
-        for pid, words in ((stranger.pid, "--data"), (2**30, "No such process"), ("0", "not a process id")):
+        for pid, words in ((stranger.pid, "is not a running clogd"), (2**30, "No such process"),
+                           ("0", "not a process id")):
             command = [*AS_SERVICE, self.member.folder + "/clogd", "--reload", str(pid)]
             self.assert_refused(self.member.ask(command), words)
         stranger.communicate(timeout=20)
