@@ -44,7 +44,7 @@ static int take_route(struct http_target *target, const struct http_route *route
 	const char *const text = path + strcspn(route->path, "{");
 	if (http_route_has(route, "{offset}") && http_number(text, &target->offset) != 0)
 		return clog_error_set(err, -EINVAL,
-		                      "invalid offset in the path: expected a number from 0 to 2^63 - 1; GET /records  "
+		                      "invalid offset in the path: expected a number from 0 to 2^63 - 1; GET /records "
 		                      "reads a range, and the newest record is at the log's next_offset - 1");
 	if (http_route_has(route, "{name}") &&
 	    snprintf(target->name, sizeof target->name, "%s", text) >= (int)sizeof target->name)
