@@ -193,7 +193,7 @@ int log_write_begin(struct log *log, bool idle, struct log_job **job);
 /* Takes a job that keeps the log in order, off the hot path: sealing a full segment (its index written), preparing the
  * next one (its space, synced), or deleting one that was trimmed. At most one at a time, and none while a job of
  * log_truncate_begin or log_install_begin is out. NULL when there is nothing to do, also after one failed, until there is
- * a new reason to try: another segment, or a trim. */
+ * a new reason to try: another segment, a trim, or a scrub of a full segment that is not sealed. */
 int log_chore_begin(struct log *log, struct log_job **job);
 /* Lets chores be tried again after one failed, and writes that wait (log_waits): when the disk may have room again, say. */
 void log_chore_retry(struct log *log);

@@ -178,6 +178,9 @@ static int take_result(struct log *log, struct log_job *job, bool recovered)
 		return rc;
 	if (sealed && (recovered || job->index_flawed))
 		unseal(log, job);
+	/* Writing its index has failed. A quiet log has no other occasion to write it anew. */
+	if (job->kind == JOB_SCRUB && !segment->sealed && segment != log_last_segment(log))
+		log->chore_failed = false;
 	const bool hides = segment->unreadable && segment->index != NULL && job->index != NULL &&
 	                   index_count_lost(segment->index) > index_count_lost(job->index);
 	/* Less may be damaged than was unreadable. A complete index shows that no term was guessed. */

@@ -1,5 +1,6 @@
 /* The scrub reads the medium, and takes a page that cannot be read for damage. */
 #include "log/scrub.h"
+#include "tests/disk/faulty.h"
 #include "tests/log/fixture/opening.h"
 
 #include <errno.h>
@@ -80,6 +81,44 @@ static void a_filesystem_that_refuses_direct_reads_is_read_through_its_cache(voi
 	assert_int_equal(scrub_with(-EINVAL), 0);
 }
 
+/* Runs a pass that repairs, and then the chores, which meet a write error if `error` is one. Returns their outcome. */
+static int scrub_and_tidy(struct log *log, struct faulty_disk *faulty, int error)
+{
+	struct log_scrub scrub = {.repairs = true};
+	struct log_job *job;
+	int rc = 0;
+	while (scrub.place.stage != LOG_SCRUB_DONE) {
+		assert_int_equal(log_scrub_begin(log, &scrub, &job), 0);
+		log_job_run(job);
+		assert_int_equal(log_job_end(log, job, NULL), 0);
+	}
+	faulty_disk_fail(faulty, FAULTY_WRITE, error != 0, error, FAULTY_ONCE);
+	while (log_chore_begin(log, &job) == 0 && job != NULL) {
+		log_job_run(job);
+		rc = log_job_end(log, job, NULL);
+	}
+	return rc;
+}
+
+static void an_index_whose_repair_has_failed_is_written_after_the_next_pass(void **state)
+{
+	static const char path[] = "log/00000000000000000001.index";
+	struct faulty_disk *faulty = faulty_disk_create(memory_disk_door(disk));
+	struct log *log;
+	size_t size;
+	opening_make(3);
+	assert_int_equal(log_open(&log, &(struct log_options){.disk = faulty_disk_door(faulty), .path = "log"}, NULL),
+	                 0);
+	const unsigned char good = *(const unsigned char *)memory_disk_bytes(disk, path, &size), bad = good ^ 1U;
+	memory_disk_poke(disk, path, 0, &bad, 1);
+	assert_int_equal(scrub_and_tidy(log, faulty, -EIO), -EIO);
+	assert_memory_equal(memory_disk_bytes(disk, path, &size), &bad, 1);
+	assert_int_equal(scrub_and_tidy(log, faulty, 0), 0);
+	assert_memory_equal(memory_disk_bytes(disk, path, &size), &good, 1);
+	log_close(log);
+	faulty_disk_destroy(faulty);
+}
+
 static int set_up(void **state)
 {
 	subject_begin(3);
@@ -89,6 +128,8 @@ static int set_up(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test_setup_teardown(an_index_whose_repair_has_failed_is_written_after_the_next_pass, set_up,
+	                                        subject_end),
 		cmocka_unit_test_setup_teardown(a_page_that_only_the_cache_has_is_damage, set_up, subject_end),
 		cmocka_unit_test_setup_teardown(a_filesystem_that_refuses_direct_reads_is_read_through_its_cache,
 	                                        set_up, subject_end),
