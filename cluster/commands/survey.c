@@ -234,6 +234,8 @@ struct service_activity survey_activity_op(struct service *service, const struct
 	const bool scheduled = crews_has_schedule(&cluster->logs.served, row);
 	return (struct service_activity){.workers = crew.workers,
 	                                 .in_flight = crew.in_flight,
+	                                 .outcomes = crew.outcomes,
+	                                 .worked = row->holder == READERS_WORKERS,
 	                                 .failing = row->reader.failing,
 	                                 .failing_offset = surveyed ? SERVICE_NOT_KNOWN : crew.failing_offset,
 	                                 .waiting = row->reader.waiting,

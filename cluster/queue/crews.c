@@ -74,6 +74,15 @@ static int64_t find_failing(struct queue *queue)
 	return (int64_t)worst->offset;
 }
 
+static struct service_outcomes outcomes_of(const struct dispatch *dispatch, const struct readers_row *row)
+{
+	const uint32_t id = row->reader.id;
+	const struct tally *tally = dispatch->tallies != NULL ? &dispatch->tallies[id % SERVICE_READER_SLOTS] : NULL;
+	if (tally == NULL || tally->reader != id)
+		return (struct service_outcomes){.known = queue_is_worked(row)};
+	return (struct service_outcomes){queue_is_worked(row), tally->done, tally->failed};
+}
+
 struct crew crews_count(struct cluster *cluster, uint32_t reader)
 {
 	const struct readers_row *row = readers_row(&cluster->machine.logs.readers, reader);
@@ -82,7 +91,8 @@ struct crew crews_count(struct cluster *cluster, uint32_t reader)
 	struct crew crew = {.workers = row->holder != 0 && row->holder != READERS_WORKERS &&
 	                               !lease_has_lapsed(cluster, row),
 	                    .age_ms = SERVICE_NOT_KNOWN,
-	                    .failing_offset = SERVICE_NOT_KNOWN};
+	                    .failing_offset = SERVICE_NOT_KNOWN,
+	                    .outcomes = outcomes_of(&cluster->queues.dispatch, row)};
 	struct queue *queue = queue_find(cluster, reader, NULL);
 	if (queue == NULL)
 		return crew;
@@ -114,11 +124,13 @@ void crews_answer(struct cluster *cluster, uint64_t origin, uint64_t number, uin
 	     result.status == 0 && (row = readers_of_log(readers, i, log)) != NULL; i++) {
 		const struct crew crew = crews_count(cluster, row->reader.id);
 		const uint64_t age_ms = (uint64_t)crew.age_ms;
-		if (crew.workers != 0 || crew.in_flight != 0 || crew.age_ms >= 0)
+		if (crew.workers != 0 || crew.in_flight != 0 || crew.age_ms >= 0 || crew.outcomes.known)
 			result.status = add_row(&rows, row->reader.id, (uint32_t)crew.workers,
 			                        (uint32_t)crew.in_flight);
 		if (result.status == 0 && crew.age_ms >= 0)
 			result.status = add_row(&rows, row->reader.id, (uint32_t)age_ms, (uint32_t)(age_ms >> 32));
+		if (result.status == 0 && crew.outcomes.known)
+			result.status = add_row(&rows, 0, crew.outcomes.done, crew.outcomes.failed);
 	}
 	request_send_result(cluster, origin, &result, rows.data, rows.size);
 	buffer_finish(&rows);
@@ -126,14 +138,18 @@ void crews_answer(struct cluster *cluster, uint64_t origin, uint64_t number, uin
 
 uint32_t crews_decode(const void *rows, size_t size, size_t *position, struct crew *crew)
 {
-	uint32_t code[2][CREWS_ROW_SIZE / sizeof(uint32_t)] = {0};
+	uint32_t code[3][CREWS_ROW_SIZE / sizeof(uint32_t)] = {0};
 	const size_t copied = MIN(sizeof code, size - *position);
 	memcpy(code, (const char *)rows + *position, copied);
-	const bool has_age = copied == sizeof code && code[1][0] == code[0][0];
+	const bool has_age = copied >= 2 * sizeof code[0] && code[1][0] == code[0][0];
+	const size_t used = has_age ? 2 : 1;
+	const bool has_outcomes = copied >= (used + 1) * sizeof code[0] && code[used][0] == 0;
 	const int64_t age_ms = (int64_t)((uint64_t)le32toh(code[1][2]) << 32 | le32toh(code[1][1]));
 	crew->workers = MAX((int32_t)le32toh(code[0][1]), SERVICE_NOT_KNOWN);
 	crew->in_flight = MAX((int32_t)le32toh(code[0][2]), SERVICE_NOT_KNOWN);
 	crew->age_ms = has_age ? MAX(age_ms, SERVICE_NOT_KNOWN) : SERVICE_NOT_KNOWN;
-	*position += has_age ? sizeof code : sizeof code[0];
+	crew->outcomes = has_outcomes ? (struct service_outcomes){true, le32toh(code[used][1]), le32toh(code[used][2])}
+	                              : (struct service_outcomes){0};
+	*position += (used + has_outcomes) * sizeof code[0];
 	return le32toh(code[0][0]);
 }

@@ -99,6 +99,13 @@ struct queue_session {
 	uint32_t deferred_count;      /* the number of updates in `deferred`; at most DISPATCH_DEFERRED_MAX */
 };
 
+/* How a reader's attempts have ended in this term. */
+struct tally {
+	uint32_t reader; /* 0: unused */
+	uint32_t done;
+	uint32_t failed;
+};
+
 /* The leader's state for all work queues. It is emptied when the term ends. */
 struct dispatch {
 	uint64_t term; /* the Raft term of this state; 0: this member does not lead */
@@ -106,6 +113,7 @@ struct dispatch {
 	struct queue_session sessions[SERVICE_MEMBERS_MAX];
 	struct session_table ends; /* points to the generic part of each of `sessions` */
 	struct queue **slots;      /* the queues, indexed by the reader's id modulo SERVICE_READER_SLOTS */
+	struct tally *tallies;     /* indexed like `slots`; they outlive idle queues */
 	struct queue_list all, touched, revised;
 	struct ticket_list pending, proposed;    /* tickets that need an entry; those in an unapplied one */
 	uint32_t in_windows;                     /* records in progress in all queues; each may need a mark */

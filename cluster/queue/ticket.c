@@ -75,6 +75,15 @@ static void update_job(struct queue *queue, const struct ticket *ticket)
 		agenda_note_hand(queue, ticket->offset, busy);
 }
 
+static void count_outcome(const struct queue *queue, const struct ticket *ticket)
+{
+	struct tally *tally = &queue->cluster->queues.dispatch.tallies[queue->reader % SERVICE_READER_SLOTS];
+	if (tally->reader != queue->reader)
+		*tally = (struct tally){.reader = queue->reader};
+	tally->done += ticket->state == TICKET_ACKED;
+	tally->failed += ticket->state == TICKET_FAILED && !ticket->puts_off;
+}
+
 void ticket_move(struct ticket *ticket, enum ticket_state next)
 {
 	struct queue *queue = ticket->queue;
@@ -87,6 +96,8 @@ void ticket_move(struct ticket *ticket, enum ticket_state next)
 		TAILQ_INSERT_TAIL(to, ticket, link);
 	queue->counts[last]--;
 	queue->counts[next]++;
+	if (last == TICKET_OUT)
+		count_outcome(queue, ticket);
 	if (ticket->at_once)
 		queue->at_once += (next == TICKET_WAITING) - (last == TICKET_WAITING);
 	if (STATE_IN(last, BUSY) != STATE_IN(next, BUSY))
@@ -218,7 +229,9 @@ static void log_changed(void *arg)
 struct queue *queue_find(struct cluster *cluster, uint32_t reader, const struct readers_row *row)
 {
 	struct dispatch *dispatch = &cluster->queues.dispatch;
-	if (dispatch->slots == NULL && row != NULL)
+	if (dispatch->tallies == NULL && row != NULL)
+		dispatch->tallies = calloc(SERVICE_READER_SLOTS, sizeof(struct tally));
+	if (dispatch->slots == NULL && dispatch->tallies != NULL && row != NULL)
 		dispatch->slots = calloc(SERVICE_READER_SLOTS, sizeof(struct queue *));
 	if (dispatch->slots == NULL)
 		return NULL;
@@ -299,7 +312,9 @@ void queue_destroy_all(struct cluster *cluster)
 	waiting_finish(cluster);
 	assert(dispatch->jobs == 0 && dispatch->in_windows == 0);
 	free(dispatch->slots);
+	free(dispatch->tallies);
 	dispatch->slots = NULL;
+	dispatch->tallies = NULL;
 	dispatch->term = dispatch->confirmed_ms = 0;
 	dispatch->adopted = dispatch->recheck = false;
 }

@@ -153,19 +153,11 @@ static const char *waiting_cell(const struct listing *listing, const char *text,
 	return listing->queues || output_is_for_people() ? cell : "";
 }
 
-/* Whether the reader is a work queue: it has delivery settings, due times apply to it, or workers have begun jobs. */
-static bool is_queue(struct service *service, const struct service_reader *reader)
-{
-	return service_delivery_settings(&reader->delivery) != 0 ||
-	       (service_reader_needs_takes(service, reader->id) && !reader->of_group) || reader->waiting > 0 ||
-	       service_activity(service, reader).in_flight > 0;
-}
-
 /* Gives the log's next reader to list, as service_reader_next does. */
 static bool next_reader(const struct listing *listing, uint32_t log, struct service_reader *reader)
 {
 	while (service_reader_next(listing->remote->service, log, reader->name, reader))
-		if (!listing->queues || is_queue(listing->remote->service, reader))
+		if (!listing->queues || service_reader_is_queue(listing->remote->service, reader))
 			return true;
 	return false;
 }

@@ -1,6 +1,7 @@
 #include "service/readers/activity.h"
 
 #include "service/readers/letters.h"
+#include "service/readers/queue.h"
 
 struct service_activity service_activity(struct service *service, const struct service_reader *reader)
 {
@@ -24,4 +25,12 @@ int64_t service_dead_letters(struct service *service, const struct service_reade
 		return (int64_t)(log.next_offset - log.first_offset);
 	log.kept_count = 0; /* a redrive begins at the first offset */
 	return (int64_t)service_reader_lag(&log, &redrive);
+}
+
+bool service_reader_is_queue(struct service *service, const struct service_reader *reader)
+{
+	const struct service_activity activity = service_activity(service, reader);
+	return service_delivery_settings(&reader->delivery) != 0 ||
+	       (service_reader_needs_takes(service, reader->id) && !reader->of_group) || reader->waiting > 0 ||
+	       activity.in_flight > 0 || activity.worked;
 }

@@ -10,6 +10,13 @@
 #define SERVICE_NOT_KNOWN (-1)  /* in place of a figure */
 #define SERVICE_SURVEY_MS 2000u /* how long gathering these figures may take; those still missing are unknown */
 
+/* How a queue's attempts have ended in the leader's current term. The counts wrap around. */
+struct service_outcomes {
+	bool known; /* false at a client, under an older leader, and for a reader that is not open to workers */
+	uint32_t done;
+	uint32_t failed;
+};
+
 /* A reader's figures for listings and metrics. Each may be SERVICE_NOT_KNOWN. */
 struct service_activity {
 	int64_t workers;   /* workers that have or await a record, plus 1 if a consumer or group holds the reader */
@@ -23,6 +30,8 @@ struct service_activity {
 	int64_t waiting; /* records that have failed or were postponed, and are not done */
 	/* Only for the leader's metrics: the offset of a failing job. It stays the same while that job fails. */
 	int64_t failing_offset;
+	struct service_outcomes outcomes;
+	bool worked; /* workers were the last to use the reader; only at a member, which needs no survey for it */
 };
 /* A service_activity in which every figure is unknown. */
 #define SERVICE_NO_ACTIVITY                                                                                            \
@@ -35,5 +44,7 @@ struct service_activity service_activity(struct service *service, const struct s
 struct service_activity service_activity_now(struct service *service, const struct service_reader *reader);
 /* At a member: the records in the reader's dead-letter log that were not redriven yet, or SERVICE_NOT_KNOWN. */
 int64_t service_dead_letters(struct service *service, const struct service_reader *reader);
+/* Whether the reader is a work queue: it has delivery settings, due times apply to it, or workers have begun jobs. */
+bool service_reader_is_queue(struct service *service, const struct service_reader *reader);
 
 #endif

@@ -64,6 +64,33 @@ static void every_member_counts_workers_and_their_records(void **state)
 	}
 }
 
+static void expect_outcomes(uint32_t done, uint32_t failed)
+{
+	for (size_t at = 0; at < 3; at++) {
+		const struct service_outcomes outcomes = survey(at).outcomes;
+		assert_true(outcomes.known);
+		assert_int_equal(outcomes.done, done);
+		assert_int_equal(outcomes.failed, failed);
+	}
+}
+
+static void outcomes_are_counted_until_the_term_ends(void **state)
+{
+	jobs_found(3, 3);
+	assert_false(survey(1).outcomes.known);
+	assert_int_equal(jobs_ok(1, jobs_take(1, 0, 1)), 0);
+	several_pass(&several, 60000); /* the leader frees the idle queue */
+	expect_outcomes(1, 0);
+	JOBS_DELIVER(.in_flight = 4);
+	assert_int_equal(jobs_say(1, jobs_take(1, 1, 1), "retry 1h"), 0);
+	assert_int_equal(jobs_say(1, jobs_take(1, 2, 1), "release 1h"), 0);
+	assert_int_equal(MANY(0, SKIP, .log = jobs_log, .reader = jobs_reader, .offset = 1), 0);
+	expect_outcomes(1, 1);
+	several_elect(&several, 1);
+	several_pass(&several, 5000);
+	expect_outcomes(0, 0);
+}
+
 static void ignore(struct service_hold *hold, void *arg)
 {
 }
@@ -106,7 +133,7 @@ static bool as_an_older_leader(struct several *all, size_t from, size_t to, stru
 
 static bool cut_a_row(struct several *all, size_t from, size_t to, struct message *message)
 {
-	message->size -= message->type == MESSAGE_RESULT && message->size == CREWS_ROW_SIZE;
+	message->size -= message->type == MESSAGE_RESULT && message->size == (size_t)2 * CREWS_ROW_SIZE;
 	return false;
 }
 
@@ -284,6 +311,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		several_test(every_member_counts_workers_and_their_records),
+		several_test(outcomes_are_counted_until_the_term_ends),
 		several_test(a_holder_is_a_worker_until_its_member_is_gone),
 		several_test(a_new_leader_does_not_count_before_it_has_heard_of_the_takes),
 		several_test(what_the_leader_does_not_tell_is_not_known),
