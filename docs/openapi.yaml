@@ -660,6 +660,15 @@ paths:
       responses:
         "200": {description: The count., content: {application/json: {schema: {$ref: "#/components/schemas/Number"}}}}
         default: {$ref: "#/components/responses/Error"}
+  /v1/logs/{log}/readers/{reader}/outcomes:
+    parameters: [{$ref: "#/components/parameters/Log"}, {$ref: "#/components/parameters/LogId"}, {$ref: "#/components/parameters/Reader"}]
+    get:
+      summary: Counts the jobs that workers have done, and their failed attempts, in the leader's current term.
+      responses:
+        "200":
+          description: The counts, modulo 2^32. The object is empty if the leader does not report them, or the reader is not used as a work queue.
+          content: {application/json: {schema: {type: object, properties: {term: {type: integer, minimum: 0}, done: {type: integer, minimum: 0}, failed: {type: integer, minimum: 0}}}}}
+        default: {$ref: "#/components/responses/Error"}
   /v1/logs/{log}/readers/{reader}/delivery:
     parameters: [{$ref: "#/components/parameters/Log"}, {$ref: "#/components/parameters/LogId"}, {$ref: "#/components/parameters/Reader"}]
     get:
@@ -902,6 +911,34 @@ paths:
       responses:
         "200": {description: It accepts appends., content: {text/plain: {schema: {type: string}}}}
         "503": {description: It does not accept appends; the body says why., content: {text/plain: {schema: {type: string}}}}
+  /v1/queues:
+    get:
+      summary: The work queues of all logs that the client may read or administer.
+      responses:
+        "200":
+          description: The readers that are work queues, in no particular order.
+          headers: {Clog-Unconfirmed: {$ref: "#/components/headers/Unconfirmed"}}
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [readers]
+                properties:
+                  withheld: {$ref: "#/components/schemas/Withheld"}
+                  readers:
+                    type: array
+                    items:
+                      type: object
+                      required: [log, reader, paused, lag, failing, waiting, dead]
+                      properties:
+                        log: {type: string}
+                        reader: {type: string}
+                        paused: {type: boolean}
+                        lag: {type: integer, minimum: 0}
+                        failing: {type: integer, minimum: 0}
+                        waiting: {type: integer, minimum: 0}
+                        dead: {type: integer, minimum: 0, nullable: true, description: Null without a right on the dead-letter log.}
+        default: {$ref: "#/components/responses/Error"}
   /v1/dead-letters:
     get:
       summary: The readers that have a dead-letter log.

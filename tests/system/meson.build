@@ -144,6 +144,7 @@ folders = {
   'monitoring': {
     'alerts': 180,
     'dashboard': 120,
+    'dashboard_queues': 240,
     'dashboard_views': 180,
     'dashboard_waiting': 120,
     'job_alerts': 120,
@@ -240,7 +241,7 @@ endforeach
 # dev/test quick runs the first list, and only dev/soak the second.
 quick = ['first_use', 'lines', 'quorum', 'restart', 'full_disk', 'mount_workers', 'access', 'backup', 'clog_logs', 'grpc_logs',
   'http_curl', 'kafka_clients', 'random_calls', 'mount_mistakes']
-slow = ['refusals', 'kafka_failover', 'dashboard', 'dashboard_views', 'dashboard_waiting',
+slow = ['refusals', 'kafka_failover', 'dashboard', 'dashboard_queues', 'dashboard_views', 'dashboard_waiting',
   'hostile_peers', 'slow_links', 'memory_full', 'handover_state', 'backup_gaps', 'browser',
   'grpc_cpp', 'compaction_disks']
 longest = ['kill_under_load', 'kafka_wire', 'local', 'watchers', 'noticed', 'mount_readers', 'clog_readers', 'dashboard',

@@ -8,6 +8,8 @@ const withholds = (answer, field) => answer.withheld?.includes(field) ?? false;
 const figure = number => number === null ? '?' : numberWords.format(number);
 const figureColumn = (title, field) =>
   ({title, number: true, key: item => item[field] ?? -1, text: item => figure(item[field])});
+const oldestColumn = () =>
+  ({...figureColumn('Oldest', 'age_ms'), text: ({age_ms: ms}) => ms === null ? '?' : ms ? roughAge(ms / 1000) : '–'});
 
 // The following functions take a log or a topic.
 const lagOf = owner => owner.readers?.max_lag ?? -1;

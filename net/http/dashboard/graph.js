@@ -1,12 +1,15 @@
 // Graphs that share a time axis. The pointer or the arrow keys select a moment, and every graph shows its values.
 const [LEFT, RIGHT, TOP, BOTTOM] = [52, 8, 8, 22];  // room around the lines, in pixels
 const charts = [
+  {id: 'jobs', scale: linear, words: shortRate, samples: () => jobSamples,
+    lines: [{of: 'done', name: 'jobs done per second'}, {of: 'failed', name: 'failed attempts per second'}]},
   {id: 'throughput', scale: linear, words: short, filled: true, lines: [{of: 'records', name: 'records per second'}]},
   {id: 'latency', scale: decades, words: duration, idle: 'no appends through this member',
     lines: [{of: 'median', name: 'median'}, {of: 'slow', name: 'at the 99th percentile'}]},
   {id: 'syncs', scale: decades, words: duration, idle: 'no syncs',
     lines: [{of: 'syncMedian', name: 'median'}, {of: 'syncSlow', name: 'at the 99th percentile'}]},
 ];
+const samplesOf = chart => chart.samples?.() ?? samples;
 const STEPS_MS = [15000, 30000, 60000];  // the possible intervals between labels on the time axis
 const LEAST_SPAN_MS = 60000;
 const calm = matchMedia('(prefers-reduced-motion: reduce)');
@@ -37,7 +40,7 @@ function decades(values) {
 }
 
 // Splits the samples that have a value for `key` into runs without gaps in time.
-function runs(key) {
+function runs(samples, key) {
   const found = [];
   let before = null;
   for (const sample of samples) {
@@ -50,7 +53,7 @@ function runs(key) {
 
 // Returns the gaps [from, to] in the measurements. A missing latency is no gap: the member was just idle.
 function breaks(chart, now) {
-  const found = [];
+  const found = [], samples = samplesOf(chart);
   let until = samples[0]?.from;
   for (const sample of samples.filter(sample => chart.idle || sample[chart.lines[0].of] !== null)) {
     found.push([until, sample.from]);
@@ -84,7 +87,7 @@ function gap([from, to], {x, bottom}) {
 }
 
 function curve(chart, line, i, {x, y, bottom}) {
-  return runs(line.of).flatMap(run => {
+  return runs(samplesOf(chart), line.of).flatMap(run => {
     const path = `M${x(run[0].from)},${y(run[0][line.of])}` + run.map(s => `V${y(s[line.of])}H${x(s.to)}`).join('');
     const shapes = [shape('path', {class: `line line-${i}`, d: path})];
     if (chart.filled) shapes.unshift(shape('path', {class: 'area', d: `${path}V${bottom}H${x(run[0].from)}Z`}));
@@ -94,6 +97,7 @@ function curve(chart, line, i, {x, y, bottom}) {
 
 // The sample at the moment; none where nothing was measured. Without a moment, a latency is the last one measured.
 function chosenSample(chart) {
+  const samples = samplesOf(chart);
   if (moment === null && old) return undefined;
   if (moment === null) return chart.idle && samples.findLast(sample => sample[chart.lines[0].of] !== null) || samples.at(-1);
   return samples.find(({from, to}) => from < moment && moment <= to);
@@ -116,7 +120,7 @@ const spanAt = now => Math.min(Math.max(now - (samples[0]?.from ?? now), LEAST_S
 
 function draw(chart, plot, now) {
   const span = spanAt(now), width = plot.clientWidth, bottom = plot.clientHeight - BOTTOM;
-  const values = samples.flatMap(sample => chart.lines.map(line => sample[line.of]));
+  const values = samplesOf(chart).flatMap(sample => chart.lines.map(line => sample[line.of]));
   const scale = chart.scale(values.filter(value => value !== null));
   const place = {width, bottom, now, span, marks: scale.marks,
     x: time => +(LEFT + Math.max(1 - (now - time) / span, 0) * (width - LEFT - RIGHT)).toFixed(1),
@@ -138,7 +142,7 @@ function drawAll(reason) {
   const now = Date.now(), still = !reason && calm.matches && now - drawn < CALM_MS;
   if (moment < now - SPAN_MS) moment = null;
   if (!still) drawn = now;
-  for (const chart of charts) {
+  for (const chart of charts.filter(({id}) => !at(id).hidden)) {
     const section = at(chart.id), plot = section.querySelector('.plot'), words = tell(chart, section);
     // A graph that would have no line shrinks to its heading, which says why.
     const empty = Boolean(chart.idle) && samples.every(sample => sample[chart.lines[0].of] === null);
@@ -156,6 +160,7 @@ function choose(time) {
 }
 
 function step(chart, event) {
+  const samples = samplesOf(chart);
   const steps = {ArrowLeft: -1, ArrowDown: -1, ArrowRight: 1, ArrowUp: 1, PageUp: 30, PageDown: -30,
     Home: -Infinity, End: Infinity};
   if (!(event.key in steps) || !samples.length) return;

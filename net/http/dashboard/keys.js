@@ -43,7 +43,9 @@ const keyTable = new KeyTable({id: 'keys', thing: 'key', length: KEYS_SHOWN, ord
 
 function showCompaction(log) {
   compaction = log ?? null;
-  at('keys').hidden = !log;
+  // A plain log has the card only on request. Once it is there, it stays.
+  if (!log || log.compact || log.expire_keys || log.start_offset !== undefined) at('keys').hidden = !log;
+  at('keys-offer').hidden = !log || !at('keys').hidden;
   showLockCard();
   announce('first-title', log?.start_offset === undefined ? 'first offset' : 'compacted below');
   if (!log) return;
@@ -155,6 +157,11 @@ at('key-search').addEventListener('submit', event => event.preventDefault());
 at('key-prefix').addEventListener('input', () => {
   [keyPages, keysGoOn] = [[null], false];
   refreshKeys();
+});
+at('keys-offer').addEventListener('click', () => {
+  at('keys').hidden = false;
+  showCompaction(compaction);
+  at('flag-compact').focus();
 });
 at('keys-show').addEventListener('click', () => {
   keysWanted = true;

@@ -12,7 +12,7 @@ const logTable = new Table({id: 'logs', thing: 'log', length: 15, order: 1, colu
       : letterLogs.has(name) && 'dead\u00a0letters'},
   // Until there are rates, the longest come first.
   {title: 'Records/s', number: true, key: topic => topic.rate ?? -1 / (topic.appended + 1),
-    text: topic => topic.rate === null ? '–' : short(Math.ceil(10 * topic.rate) / 10)},
+    text: topic => topic.rate === null ? '–' : shortRate(topic.rate)},
   sizeColumn(),
   retentionColumn(),
   worstLagColumn(),

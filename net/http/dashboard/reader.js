@@ -1,4 +1,4 @@
-// One reader (#log=mail&reader=send): who works on it, the jobs that wait, and what an operator can do about them.
+// One reader (#log=mail&reader=send): who works on it, the jobs that run or wait, and what an operator can do about them.
 let readerName = null;  // null: none is open
 
 const openedReader = () => readerTable.items.find(({name}) => name === readerName);
@@ -7,8 +7,15 @@ const readerPath = (name, rest) => logPath(`/readers/${encodeURIComponent(name)}
 const WAITING_ROWS = 1000;  // the most rows that the page fetches of each list of jobs
 const WHY = {retry: 'failed', release: 'postponed', due: 'scheduled'};
 
-const waitingTable = new Table({id: 'waiting', thing: 'waiting job', length: 10, order: 0, columns: [
-  {title: 'Offset', key: row => row.offset, text: row => row.name, link: row => address(logName, row.offset)},
+const holderName = ({worker, pid, member}) => `${worker}${pid ? ` (pid ${pid})` : ''} on ${member}`;
+
+const runningTable = new JobTable({id: 'running', thing: 'running job', columns: [
+  figureColumn('Attempt', 'attempt'),
+  {title: 'Since', key: row => row.since, text: row => dayAndClock(new Date(row.since))},
+  {title: 'Worker', key: holderName, text: holderName},
+]});
+
+const waitingTable = new JobTable({id: 'waiting', thing: 'waiting job', columns: [
   {title: 'Attempts', number: true, key: row => row.attempts, text: row => numberWords.format(row.attempts)},
   {title: 'Next attempt', key: ({next}) => next ?? '', text: ({next}) => next ? dayAndClock(new Date(next)) : 'running'},
   {title: 'Status', key: row => WHY[row.why] ?? '', text: row => WHY[row.why] ?? '?'},
@@ -19,7 +26,7 @@ const waitingTable = new Table({id: 'waiting', thing: 'waiting job', length: 10,
 
 function holderNames(holders) {
   const named = 8;  // the others are counted
-  const names = [...new Set(holders.map(({worker, pid, member}) => `${worker}${pid ? ` (pid ${pid})` : ''} on ${member}`))];
+  const names = [...new Set(holders.map(holderName))];
   return list(names.length > named ? [...names.slice(0, named), `${names.length - named} more`] : names) || 'none';
 }
 
@@ -47,7 +54,7 @@ async function findWaiting({name, failing}, signal) {
     const causes = new Map(near.map(row => [row.offset, row.why]));
     waiting.push(...later.map(row => ({...row, why: causes.get(row.offset)})));
   }
-  return {rows: waiting.map(row => ({...row, name: String(row.offset)})), whole: from === undefined};
+  return {rows: waiting, whole: from === undefined};
 }
 
 // "2 failed and 1 postponed", by the table's own rows if it has them all.
@@ -68,8 +75,11 @@ function deliveryWords({in_flight, timeout_ms, retry_ms, retry_most_ms, delay_ms
 
 async function findDetails(signal) {
   const name = readerName, reader = openedReader();
-  if (!reader) return;
+  if (!reader) return forgetOutcomes();
   try {
+    const counts = await askJson(readerPath(name, '/outcomes'), signal).catch(() => ({}));
+    if (name !== readerName || signal.reason?.name === 'AbortError') return;
+    keepOutcomes(counts);
     const {holders} = await askJson(readerPath(name, '/holders'), signal);
     const delivery = await askJson(readerPath(name, '/delivery'), signal), {attempts, dead_letter: log} = delivery;
     const waiting = await findWaiting(reader, signal);
@@ -82,16 +92,21 @@ async function findDetails(signal) {
     at('reader-dead-log').href = address(log);
     at('reader-dead-log').hidden = !log;
     announce('reader-waiting', waitingWords(reader, waiting));
-    waitingTable.update(waiting.rows);
+    runningTable.show(holders.filter(({attempt}) => attempt > 0));  // the others hold the whole reader
+    waitingTable.show(waiting.rows);
   } catch (error) {
-    if (name === readerName && signal.reason?.name !== 'AbortError') waitingTable.fail(error);
+    if (name !== readerName || signal.reason?.name === 'AbortError') return;
+    for (const table of [runningTable, waitingTable]) table.fail(error, error.status === 403 ? lacks('read', 'jobs') : undefined);
   }
 }
 
 function chooseReader(name) {
   readerName = name;
-  waitingTable.page = 0;
-  waitingTable.update([], 'Loading…');
+  for (const table of [runningTable, waitingTable]) {
+    table.page = 0;
+    table.update([], 'Loading…');
+  }
+  forgetOutcomes();
   for (const id of ['holders', 'waiting', 'dead', 'delivery']) announce('reader-' + id, '…');
   at('reader-dead-log').hidden = true;
   at('confirm').close();

@@ -12,7 +12,7 @@ const readerTable = new Table({id: 'readers', thing: 'reader', length: 10, order
   {title: 'Offset', number: true, key: reader => reader.offset, text: reader => String(reader.offset),
     link: reader => address(logName, reader.offset)},
   figureColumn('Lag', 'lag'),
-  {...figureColumn('Oldest', 'age_ms'), text: ({age_ms: ms}) => ms === null ? '?' : ms ? roughAge(ms / 1000) : '–'},
+  oldestColumn(),
   figureColumn('Workers', 'workers'),
   figureColumn('In flight', 'in_flight'),
   {...figureColumn('Failing', 'failing'), alarm: true},

@@ -22,6 +22,7 @@ function start() {
   notice('', '');
   watch(life.signal);
   watchLogs(life.signal);
+  watchQueues(life.signal);
   watchReaders(life.signal);
   watchTopic(life.signal);
   listRecords();

@@ -67,6 +67,11 @@ function add(record) {
     shown.prepend(...fresh.slice(-SHOWN).reverse().map(row => item(row)));
     while (shown.childElementCount > SHOWN) shown.lastChild.remove();
     if (fresh.length && !filter) announce('scope', 'Newest first.');
+    if (fresh.length && shown.childElementCount === SHOWN) {
+      const last = [...shown.querySelectorAll('li > a[href]')].at(-1);
+      if (last) offerOlder({...older, end: Number(last.textContent)});
+      if (filter) announce('scope', `The latest ${SHOWN} matches, newest first.`);
+    }
     fresh = [];
   });
   fresh.push(record);
@@ -130,6 +135,7 @@ async function follow(signal, place) {
 function forget(place) {
   if (place.next < 0) return;
   place.next = -1;
+  offerOlder(null);
   clearRecords();
   miss('');
 }
@@ -153,7 +159,8 @@ async function findPlace(signal, place) {
   if (!filter && place.next < 0 && first === next) announce('scope', 'No records. New ones will appear here.');
   if (filter && place.next < 0)
     announce('scope', `Matches from record ${start} onward, newest first.` +
-      (start > first ? ' To search older records, jump to a time.' : ''));
+      (start > first ? ' Older records have not been searched yet.' : ''));
+  if (place.next < 0) offerOlder({first, end: start, id, cluster});
   if (place.next >= 0) add({text: `(${start - place.next} records not shown)`});
   place.next = start;
 }

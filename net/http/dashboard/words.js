@@ -16,6 +16,8 @@ function short(number) {
   return (number >= 10 && !unit ? Math.round(number) : Number(number.toPrecision(3))) + units[unit];
 }
 
+const shortRate = rate => short(Math.ceil(10 * rate) / 10);
+
 function duration(seconds) {
   const [number, unit] = seconds < .001 ? [seconds * 1e6, 'µs'] : seconds < 1 ? [seconds * 1000, 'ms'] : [seconds, 's'];
   return `${Number(number.toPrecision(2))} ${unit}`;

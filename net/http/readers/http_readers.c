@@ -50,6 +50,20 @@ void http_readers_show(struct http_request *request)
 	http_answer_json(request, 200, NULL, &json);
 }
 
+void http_readers_outcomes(struct http_request *request)
+{
+	const struct service_outcomes outcomes = gate_activity(&request->caller, &request->admin->reader).outcomes;
+	struct service_state state;
+	service_state(request->http->service, &state);
+	struct json_out json = json_out_begin();
+	if (outcomes.known) {
+		json_out_number(&json, "term", state.term);
+		json_out_number(&json, "done", outcomes.done);
+		json_out_number(&json, "failed", outcomes.failed);
+	}
+	http_answer_json(request, 200, NULL, &json);
+}
+
 void http_readers_delivery(struct http_request *request)
 {
 	const struct service_delivery *const delivery = &request->admin->reader.delivery;

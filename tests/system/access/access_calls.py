@@ -112,7 +112,7 @@ RAISING = {
 }
 ROWS = {
     "see a log or topic in listings, with its ends and settings": Row(
-        mount=[("ls", "LOG")], http=get("", f"/v1/logs /v1/topics /v1/dead-letters {L} {T}"),
+        mount=[("ls", "LOG")], http=get("", f"/v1/logs /v1/topics /v1/queues /v1/dead-letters {L} {T}"),
         grpc=[log("FindLog"), ("ListLogs", {}), topic("LIST"), topic("SHOW"), topic("COUNT")],
         kafka=[("topic", "LOG"), (admin.DescribeConfigsRequest[0], [(2, "LOG", None)]), ("log_dirs",)],
         clog=["log list", "queue list", "topic list", "topic show LOG"]),
@@ -211,7 +211,7 @@ ROWS = {
     "list readers and groups, with their offsets and settings": Row(
         mount=[("ls", "LOG/readers"), *cat(FOLDER, "offset lag skipped delivery keep paused")],
         http=[*get("", f"{L}/readers {R} /v1/groups {T}/groups {G}"),
-              *get(R + "/", "offset skipped delivery keep paused")],
+              *get(R + "/", "offset skipped outcomes delivery keep paused")],
         grpc=[log("ListReaders"), topic("LIST_GROUPS"), topic("SHOW_GROUP", group="r")],
         kafka=[(commit.GroupCoordinatorRequest[0], "r"), (commit.OffsetFetchRequest[1], "r", [("LOG", [0])]),
                (admin.ListGroupsRequest[0],), (admin.DescribeGroupsRequest[0], ["r"])],

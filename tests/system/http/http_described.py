@@ -189,6 +189,7 @@ class Described(member.MemberTest):
                 ("GET", one + "/failing", None, 200), ("PUT", one + "/paused", "false", 200),
                 ("GET", one + "/paused", None, 200),
                 ("POST", one + "/take", None, 200), ("GET", one + "/holders", None, 200),
+                ("GET", one + "/outcomes", None, 200),
                 ("POST", one + "/working?receipt={ack}", None, 204), ("POST", one + "/ok?receipt={ack}", None, 204),
                 ("POST", one + "/skip", "0", 200),
                 ("POST", one + "/take?wait=0", None, 204), ("GET", one + "/skipped", None, 200),
@@ -196,6 +197,7 @@ class Described(member.MemberTest):
             answer = self.door.ask(method, "/v1/logs/log" + rest.format(reader="r", ack=receipt), body)
             self.assertEqual(answer.status, status, answer.body)
             self.judge("/v1/logs/{log}" + rest.partition("?")[0], method, answer, lines="/take" not in rest)
+            self.judge("/v1/queues", "GET", self.door.get("/v1/queues"))
             receipt = answer.headers["Clog-Receipt"] or receipt
 
     def test_the_description_is_valid(self):

@@ -208,7 +208,8 @@ class Alone(DashboardTest):
         for name in ["..", "..", urllib.parse.quote(markup), *(f"job/{n}" for n in range(10))]:
             door.ask("PUT", keys + "?name=" + name, markup, Clog_Headers="by=ann")
         self.open(self.member, "/ui#log=log")
-        self.shows("#flags", "compact")
+        self.shows("#keys-offer", "Compaction")
+        self.browser.click("#keys-offer")
         for control, sentence in ("#flag-compact", "compact is on"), ("#compact-now", "11 records (308 B) kept"):
             self.browser.click(control)
             self.browser.click("#confirm-yes")
@@ -349,7 +350,7 @@ class Alone(DashboardTest):
         self.open(self.member, "/ui#log=mail&reader=send")
         self.shows("#reader", "1 in failed", "2 waiting jobs")
         self.assertEqual(self.rows("#readers tbody")[0][4:], ["1", "1", "2", "2", "1", "0"])
-        self.assertEqual([row[:2] + row[3:] for row in self.rows("#waiting tbody")],
+        self.assertEqual([row[:3:2] + row[4:] for row in self.rows("#waiting tbody")],
                          [[offset, "1", "failed", reason.replace("\u202e", ""), "Wake", "Skip"] for offset in "01"])
         self.assertEqual(self.browser.run("return document.images.length"), 0)
         self.inspect("queue")

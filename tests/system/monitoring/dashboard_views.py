@@ -245,7 +245,7 @@ class Locks(DashboardTest):
             self.inspect("locks")
         self.shows("#locks", "1 lock: 1 held, 0 waiting", "shared")
         self.open(n3, "/ui#log=log")
-        self.shows("#flags", "compact")
+        self.shows("#keys-offer", "Compaction")
         self.assertNotIn("Locks", self.browser.text("main"))
         self.spawn(["unshare", "--uts", "sh", "-c", 'echo web7 > /proc/sys/kernel/hostname; exec "$@"', "sh",
                     clog(), "--server", f"{self.net}.2:8400", "key", "lock", "k", "--", "sleep", "600"])

@@ -45,10 +45,10 @@ class Waiting(DashboardTest):
         self.open(self.member, "/ui#log=mail&reader=send")
         self.shows("#reader", "2 failed, 1 postponed and 1 scheduled", "4 waiting jobs", "in_flight=4 retry=1h")
         rows = self.rows("#waiting tbody")
-        self.assertEqual([row[:2] + row[3:5] for row in rows],
+        self.assertEqual([row[:3:2] + row[4:6] for row in rows],
                          [["0", "0", "postponed", REASON], ["1", "1", "failed", "503"], ["2", "1", "failed", "–"],
                           ["3", "0", "scheduled", "–"]])
-        self.assertRegex(rows[3][2], r"\S .*\d\d:\d\d:\d\d$")  # with its day
+        self.assertRegex(rows[3][3], r"\S .*\d\d:\d\d:\d\d$")  # with its day
         self.assertEqual(self.browser.run("return document.images.length"), 0)
         self.inspect("waiting")
 
@@ -80,7 +80,7 @@ class Waiting(DashboardTest):
         self.hand_back("release", pause_ms=600000, reason="rate limit")
         self.open(self.member, "/ui#log=mail&reader=send")
         self.shows("#reader-waiting", "1 postponed")
-        self.assertEqual([row[:2] + row[3:5] for row in self.rows("#waiting tbody")],
+        self.assertEqual([row[:3:2] + row[4:6] for row in self.rows("#waiting tbody")],
                          [["0", "1", "postponed", "rate limit"]])
 
     def test_many_scheduled_jobs_hide_no_failing_one(self):
@@ -90,7 +90,7 @@ class Waiting(DashboardTest):
         until(lambda: self.http.get(SEND).json["waiting"] == 1201, what="all are counted")
         self.open(self.member, "/ui#log=mail&reader=send")
         self.shows("#reader", "1 failing and 1,200 scheduled or postponed. The table shows 1,001")
-        self.browser.click("#waiting th:nth-child(2) button")
+        self.browser.click("#waiting th:nth-child(3) button")
         self.shows("#waiting tbody tr", "failed", "the last one")
         self.inspect("waiting-many")
 
