@@ -247,11 +247,12 @@ static void look_at_settings(struct node *node, bool leads)
 			service_log(node->service, id, &served);
 		const struct service_log ahead = leads ? look_proposed(node->cluster, id) : served;
 		struct spell *rules = noted->rules[id];
-		/* A trim may have followed the refusal within the step. */
+		/* A trim, or a change of the cap, may have followed the refusal within the step. */
 		struct service_log most = ahead;
 		most.stream_begin = MIN(served.stream_begin, ahead.stream_begin);
 		most.kept_size = MAX(served.kept_size, ahead.kept_size);
-		const bool at_cap = has_reached(&served, served.cap) || has_reached(&most, most.cap);
+		const bool at_cap = has_reached(&served, served.cap) || has_reached(&most, most.cap) ||
+		                    (served.cap != 0 && service_log_size(&most) >= served.cap);
 		if (note(sim, &rules[EXCUSES_AT_CAP], at_cap) && leads)
 			excuses_raise(&node->sim->excuses.capped_entries[id], look_machine(node->cluster)->entry);
 		note(sim, &rules[EXCUSES_COMPACT], served.compact || ahead.compact);
