@@ -2,6 +2,7 @@
 #include "service/service.h"
 
 #include "base/error/error.h"
+#include "service/text/when.h"
 
 #include <ctype.h>
 #include <errno.h>
@@ -167,7 +168,7 @@ int service_parse_bytes(const char *text, size_t size, uint64_t *bytes, struct c
 
 int service_parse_time(const char *text, size_t size, uint64_t *time_ns, struct clog_error *err)
 {
-	return parse(&times, text, size, time_ns, err);
+	return when_explain(parse(&times, text, size, time_ns, err), text, size, err);
 }
 
 const char *service_duration_print(uint64_t time_ns, char text[SERVICE_DURATION_TEXT_SIZE])

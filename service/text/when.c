@@ -1,10 +1,12 @@
 /* when: points in time as people type them. */
-#include "service/service.h"
+#include "service/text/when.h"
 
 #include "base/error/error.h"
+#include "service/service.h"
 
 #include <ctype.h>
 #include <errno.h>
+#include <fnmatch.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
@@ -18,13 +20,19 @@
 #define READ_AS_UTC "%s has no time zone, so it is read as UTC"
 #define FORMS SERVICE_WHEN_FORMS
 #define ZONES "invalid time zone: expected Z, UTC, an offset such as +01:00, or the name of the local zone"
+#define DATES "expected a date as YYYY-MM-DD, such as 2026-12-18"
+#define CLOCKS "expected the time of day as HH:MM on the 24-hour clock, such as 09:00 or 21:30"
 #define FIXED_ZONES "invalid time zone: expected Z, UTC, or an offset such as +01:00"
+
+static const char *const months[] = {"January", "February",  "March",   "April",    "May",      "June", "July",
+                                     "August",  "September", "October", "November", "December", NULL};
 
 /* A parsed date and time of day, before a time zone is applied. */
 struct civil {
 	struct tm date;
 	int day_s; /* since midnight */
 	uint64_t fraction_ns;
+	bool timed; /* the text has a time of day */
 	bool utc; /* treat UTC as the local zone, ignoring this process's zone */
 };
 
@@ -125,6 +133,7 @@ static void take_clock(const char **at, int hour, struct civil *civil)
 	int minute = 0, second = 0;
 	if (take_field(at, ":", 2, &minute) && take_field(at, ":", 2, &second))
 		civil->fraction_ns = take_fraction(at);
+	civil->timed = true;
 	civil->day_s = minute > 59 || second > 60 ? DAY_S + 1 : 3600 * hour + 60 * minute + second;
 }
 
@@ -135,7 +144,9 @@ static int convert(const struct civil *civil, const char *zone, uint64_t *time_n
 	const int64_t clock_s = timegm(&date) + civil->day_s;
 	long east_s = *zone == '\0' ? local_at(clock_s, civil->utc).tm_gmtoff : 0;
 	if (*zone != '\0' && !parse_zone(zone, clock_s, civil->utc, &east_s))
-		return clog_error_set(err, -EINVAL, "%s", civil->utc ? FIXED_ZONES : ZONES);
+		return clog_error_set(err, -EINVAL, "%s",
+		                      !civil->timed ? "expected a time of day as HH:MM, such as 09:00, or a time zone directly after the day"
+		                      : civil->utc ? FIXED_ZONES : ZONES);
 	if (date.tm_mon != civil->date.tm_mon || date.tm_mday != civil->date.tm_mday)
 		return clog_error_set(err, -EINVAL, "that date does not exist");
 	if (civil->day_s > DAY_S)
@@ -148,7 +159,7 @@ static int parse_date(const char *at, bool utc, uint64_t *time_ns, struct clog_e
 	int year = 0, month = 0, day = 0, hour = 0;
 	if (!take_field(&at, "", 4, &year) || !take_field(&at, "-", 2, &month) || !take_field(&at, "-", 2, &day) ||
 	    isdigit((unsigned char)*at))
-		return clog_error_set(err, -EINVAL, "expected a date as YYYY-MM-DD, such as 2026-12-18");
+		return clog_error_set(err, -EINVAL, DATES);
 	struct civil civil = {.date = {.tm_year = year - 1900, .tm_mon = month - 1, .tm_mday = day}, .utc = utc};
 	if (take_field(&at, "Tt _", 2, &hour))
 		take_clock(&at, hour, &civil);
@@ -197,22 +208,20 @@ static int parse_day(const char *at, uint64_t now_ns, bool utc, uint64_t *time_n
 /* Parses the English output of date(1), after the day of the week. Locales differ in the order of the parts. */
 static int parse_printed(const char *at, bool utc, uint64_t *time_ns, struct clog_error *err)
 {
-	static const char *const months[] = {"January", "February",  "March",   "April",    "May",      "June", "July",
-	                                     "August",  "September", "October", "November", "December", NULL};
 	struct civil civil = {.date.tm_mon = -1, .utc = utc};
 	char zone[SERVICE_WHEN_SIZE_MAX + 1] = "";
 	int year = 0;
-	for (bool timed = false; *at != '\0'; at += strspn(at, " ,")) {
+	for (; *at != '\0'; at += strspn(at, " ,")) {
 		const size_t digits = strspn(at, DIGITS), size = strcspn(at, " ,");
 		if (civil.date.tm_mon < 0 && (civil.date.tm_mon = take_word(&at, months, true)) >= 0)
 			continue;
-		if (!timed && (timed = take_time_of_day(&at, &civil)))
+		if (!civil.timed && take_time_of_day(&at, &civil))
 			continue;
 		if (digits == size && digits <= 2 && civil.date.tm_mday == 0)
 			take_field(&at, "", digits, &civil.date.tm_mday);
 		else if (digits == size && digits == 4 && year == 0)
 			take_field(&at, "", digits, &year);
-		else if (timed && zone[0] == '\0')
+		else if (civil.timed && zone[0] == '\0')
 			at += strlen(memcpy(zone, at, size));
 		else
 			return clog_error_set(err, -EINVAL, FORMS);
@@ -278,14 +287,35 @@ static int parse(const char *text, size_t size, uint64_t now_ns, bool utc, uint6
 	                                                        : parse_seconds(at, time_ns, err);
 }
 
+int when_explain(int rc, const char *text, size_t size, struct clog_error *err)
+{
+	/* Shell patterns for the text with a blank on either side. */
+	static const char *const notations[][2] = {
+		{"*[0-9]/*[0-9]/[0-9]*", DATES}, {" [0-9]*.[0-9][0-9].[0-9]*", DATES},
+		{"* [0-9][ap]m *", CLOCKS}, {"* [0-9] [ap]m *", CLOCKS},
+		{"*[ .][0-9][0-9][ap]m *", CLOCKS}, {"*[ .][0-9][0-9] [ap]m *", CLOCKS},
+		{"*-*-*[0-9 ][ap]m *", CLOCKS},
+	};
+	char padded[SERVICE_WHEN_SIZE_MAX + sizeof "  "] = " ";
+	if (rc == 0 || size == 0 || size > SERVICE_WHEN_SIZE_MAX)
+		return rc;
+	memcpy(padded + 1, text, size);
+	padded[1 + size] = ' ';
+	for (size_t i = 0; i < sizeof notations / sizeof notations[0]; i++)
+		if (fnmatch(notations[i][0], padded, FNM_CASEFOLD) == 0)
+			return clog_error_set(err, rc, "%s", notations[i][1]);
+	const char *word = padded + strspn(padded, DIGITS ". ");
+	return take_word(&word, months, true) >= 0 ? clog_error_set(err, rc, DATES) : rc;
+}
+
 int service_parse_when(const char *text, size_t size, uint64_t now_ns, uint64_t *time_ns, struct clog_error *err)
 {
-	return parse(text, size, now_ns, false, time_ns, err);
+	return when_explain(parse(text, size, now_ns, false, time_ns, err), text, size, err);
 }
 
 int service_parse_when_utc(const char *text, size_t size, uint64_t now_ns, uint64_t *time_ns, struct clog_error *err)
 {
-	return parse(text, size, now_ns, true, time_ns, err);
+	return when_explain(parse(text, size, now_ns, true, time_ns, err), text, size, err);
 }
 
 bool service_when_is_utc_date(const char *text)

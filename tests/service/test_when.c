@@ -124,6 +124,18 @@ static void a_refusal_names_the_cause(void **state)
 	refuse("25:00", "time of day is out of range");
 	refuse("13:00 PM", "time of day is out of range");
 	refuse("1x", "unknown unit");
+	refuse("9am", "HH:MM");
+	refuse("11 PM", "HH:MM");
+	refuse("9.30pm", "HH:MM");
+	refuse("tomorrow 9am", "HH:MM");
+	refuse("tomorrow morning", "HH:MM");
+	refuse("2027-01-02 9:00", "HH:MM");
+	refuse("2027-01-02 09:00 pm", "HH:MM");
+	refuse("2027/01/02", "YYYY-MM-DD");
+	refuse("1/2/27 09:00", "YYYY-MM-DD");
+	refuse("02.01.2027", "YYYY-MM-DD");
+	refuse("2 Jan 2027", "YYYY-MM-DD");
+	refuse("January 2", "YYYY-MM-DD");
 	refuse("18-12-2026", "YYYY-MM-DD");
 	refuse("2026-02-29", "date does not exist");
 	refuse("2026-13-01", "date does not exist");
