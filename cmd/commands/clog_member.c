@@ -1,6 +1,7 @@
 /* The members, by the files of a mount, or by a server (members_text.c). */
 #include "cmd/commands/members_text.h"
 #include "cmd/tool/clog.h"
+#include "cmd/tool/output.h"
 #include "cmd/tool/report.h"
 #include "cmd/tool/syntax.h"
 #include "cmd/tool/target.h"
@@ -18,7 +19,6 @@
 #include <unistd.h>
 
 #define MOUNT "/mnt/clog" /* default */
-#define TEXT_SIZE 272     /* bytes that a member's file has at most, and a NUL */
 #define OTHERS_MAX 3      /* words that are no options */
 
 struct words {
@@ -74,10 +74,10 @@ static int path_of(char path[PATH_MAX], const char *mount, const char *member, c
 /* ---- List ---- */
 
 /* Reads a line of a member's file; "-" is what there is to say of a member that has just been removed. */
-static int read_text(int folder, const char *path, char text[TEXT_SIZE], struct clog_error *err)
+static int read_text(int folder, const char *path, char text[MEMBERS_TEXT_CELL_SIZE], struct clog_error *err)
 {
 	const int fd = openat(folder, path, O_RDONLY | O_CLOEXEC);
-	const ssize_t size = fd < 0 ? -1 : read(fd, text, TEXT_SIZE - 1);
+	const ssize_t size = fd < 0 ? -1 : read(fd, text, MEMBERS_TEXT_CELL_SIZE - 1);
 	const int code = errno;
 	if (fd >= 0)
 		close(fd);
@@ -95,32 +95,23 @@ static int is_member(const struct dirent *entry)
 	return entry->d_name[0] != '.';
 }
 
-static int write_member(FILE *out, int folder, const char *member, bool json, struct clog_error *err)
+static int read_member(struct members_text *table, int folder, const char *member, struct clog_error *err)
 {
 	static const char *const files[] = {"address", "role", "state", "match", "lag", "id", "version"};
-	char texts[7][TEXT_SIZE], path[NAME_MAX + 32];
-	for (size_t k = 0; k < 7; k++) {
-		snprintf(path, sizeof path, "%s/%s", member, files[k]);
-		const int rc = read_text(folder, path, texts[k], err);
-		if (rc != 0)
-			return rc;
+	char path[NAME_MAX + 32];
+	int rc = 0;
+	if (table->count == SERVICE_MEMBERS_MAX)
+		return clog_error_set(err, -E2BIG, "too many members (at most %d); check --mount", SERVICE_MEMBERS_MAX);
+	snprintf(table->rows[table->count][0], MEMBERS_TEXT_CELL_SIZE, "%s", member);
+	for (size_t column = 1; column < MEMBERS_TEXT_COLUMNS && rc == 0; column++) {
+		snprintf(path, sizeof path, "%s/%s", member, files[column - 1]);
+		rc = read_text(folder, path, table->rows[table->count][column], err);
 	}
-	if (!json) {
-		fprintf(out, MEMBERS_TEXT_FORMAT, member, texts[0], texts[1], texts[2], texts[3], texts[4], texts[5],
-		        texts[6]);
-		return 0;
-	}
-	struct json_out object = json_out_begin();
-	size_t size;
-	members_text_json(&object, (const char *const[]){member, texts[0], texts[1], texts[2], texts[3], texts[4],
-	                                                 texts[5], texts[6]});
-	char *const text = json_out_finish(&object, "\n", &size);
-	const bool written = text != NULL && fputs(text, out) != EOF;
-	free(text);
-	return written ? 0 : clog_error_set(err, -ENOMEM, "out of memory");
+	table->count++;
+	return rc;
 }
 
-static int write_members(FILE *out, const char *path, bool json, struct clog_error *err)
+static int read_members(struct members_text *table, const char *path, struct clog_error *err)
 {
 	struct dirent **members = NULL;
 	const int folder = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
@@ -129,11 +120,9 @@ static int write_members(FILE *out, const char *path, bool json, struct clog_err
 	if (count < 0)
 		rc = clog_error_set(err, -errno, "%s: %s (is clog mounted there? If not, use --mount DIR)", path,
 		                    strerror(errno));
-	if (!json)
-		fprintf(out, MEMBERS_TEXT_FORMAT, MEMBERS_TEXT_TITLES);
 	for (int i = 0; i < count; i++) {
 		if (rc == 0)
-			rc = write_member(out, folder, members[i]->d_name, json, err);
+			rc = read_member(table, folder, members[i]->d_name, err);
 		free(members[i]);
 	}
 	free(members);
@@ -145,23 +134,17 @@ static int write_members(FILE *out, const char *path, bool json, struct clog_err
 /* All of it or nothing. */
 static int list(const struct words *words, struct clog_error *err)
 {
-	char path[PATH_MAX], *text = NULL;
-	size_t size = 0;
+	char path[PATH_MAX];
+	struct members_text table = {0};
 	if (words->mount == NULL)
 		return members_text_list(words->target, words->json, err);
 	if (snprintf(path, sizeof path, "%s/cluster", words->mount) >= (int)sizeof path) {
 		clog_error_set(err, -ENAMETOOLONG, "%s: the path is too long", words->mount);
 		return CLOG_FAILED;
 	}
-	FILE *out = open_memstream(&text, &size);
-	int rc = out == NULL ? clog_error_set(err, -ENOMEM, "out of memory")
-	                     : write_members(out, path, words->json, err);
-	if (out != NULL && fclose(out) != 0 && rc == 0)
-		rc = clog_error_set(err, -ENOMEM, "out of memory");
-	if (rc == 0 && (fwrite(text, 1, size, stdout) != size || fflush(stdout) != 0))
-		rc = clog_error_set(err, -errno, "cannot write to stdout: %s", strerror(errno));
-	free(text);
-	return rc == 0 ? CLOG_OK : CLOG_FAILED;
+	if (read_members(&table, path, err) != 0 || members_text_write(&table, words->json, err) != CLOG_OK)
+		return CLOG_FAILED;
+	return output_flush(err);
 }
 
 /* ---- Change ---- */
@@ -170,7 +153,7 @@ static int list(const struct words *words, struct clog_error *err)
 static int explain(int code, const char *member, const char *path, enum service_command_kind kind,
                    struct clog_error *err)
 {
-	char role[TEXT_SIZE];
+	char role[MEMBERS_TEXT_CELL_SIZE];
 	const bool known = kind == SERVICE_TRANSFER && read_text(AT_FDCWD, path, role, NULL) == 0 && role[0] != '-';
 	if (code == ENOENT && !known)
 		clog_error_set(err, -code, "no such member '%s' (%s); if clog is mounted elsewhere, pass --mount DIR",

@@ -18,6 +18,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
@@ -120,8 +121,10 @@ static int refuse_taken(void *arg, const struct service_setting *settings, size_
 	const struct words *const words = arg;
 	if (settings_find(settings, count, words->key) == NULL)
 		return CLOG_OK;
-	clog_error_set(err, -EEXIST, "the token '%s' already exists; to replace it, first run 'clog token revoke %s'",
-	               words->name, words->name);
+	clog_error_set(
+		err, -EEXIST,
+		"the token '%s' already exists; choose another name, or lock its users out: run 'clog token revoke %s'",
+		words->name, words->name);
 	return CLOG_FAILED;
 }
 
@@ -204,22 +207,39 @@ static void write_time(uint64_t time_s, char text[CLOCK_TEXT_SIZE])
 		memcpy(text, "-", 2);
 }
 
-static int print_token(const struct service_setting *setting, struct clog_error *err)
+struct row {
+	const char *name;
+	char grants[64];
+	char created[CLOCK_TEXT_SIZE];
+	char until[CLOCK_TEXT_SIZE];
+};
+
+static bool is_token(const struct service_setting *setting)
 {
-	const char *const name = setting->key + strlen(AUTH_TOKEN_KEY);
+	return strncmp(setting->key, AUTH_TOKEN_KEY, strlen(AUTH_TOKEN_KEY)) == 0;
+}
+
+static struct row row_of(const struct service_setting *setting)
+{
+	struct row row = {.name = setting->key + strlen(AUTH_TOKEN_KEY)};
 	struct auth_token token;
-	char grants[64] = "", created[CLOCK_TEXT_SIZE], until[CLOCK_TEXT_SIZE];
-	if (auth_token_read(&token, name, setting->value, setting->size) != 0)
-		return output_print(err, "%-24s %-32s %-20s %s\n", name, "(damaged: it permits nothing)", "-", "-");
+	if (auth_token_read(&token, row.name, setting->value, setting->size) != 0)
+		return (struct row){row.name, "(damaged: it permits nothing)", "-", "-"};
 	for (unsigned action = 0; action < AUTH_ACTION_COUNT; action++) {
-		const size_t size = strlen(grants);
+		const size_t size = strlen(row.grants);
 		if (token.granted[action])
-			snprintf(grants + size, sizeof grants - size, "%s%s", size > 0 ? "," : "",
+			snprintf(row.grants + size, sizeof row.grants - size, "%s%s", size > 0 ? "," : "",
 			         auth_action_name((enum auth_action)action));
 	}
-	write_time(token.created_s, created);
-	write_time(token.until_s, until);
-	return output_print(err, "%-24s %-32s %-20s %s\n", name, grants, created, until);
+	write_time(token.created_s, row.created);
+	write_time(token.until_s, row.until);
+	return row;
+}
+
+static int print_row(struct row row, const int widths[2], struct clog_error *err)
+{
+	return output_print(err, "%-*s %-*s %-20s %s\n", widths[0], row.name, widths[1], row.grants, row.created,
+	                    row.until);
 }
 
 static int print_token_json(const struct service_setting *setting, struct clog_error *err)
@@ -248,10 +268,17 @@ static int print_token_json(const struct service_setting *setting, struct clog_e
 static int print_tokens(void *arg, const struct service_setting *settings, size_t count, struct clog_error *err)
 {
 	const bool json = ((const struct words *)arg)->json;
-	int status = json ? CLOG_OK : output_print(err, "%-24s %-32s %-20s %s\n", "NAME", "GRANTS", "CREATED", "ENDS");
+	int widths[2] = {24, 32};
+	for (size_t i = 0; i < count; i++) {
+		const struct row row = is_token(&settings[i]) ? row_of(&settings[i]) : (struct row){.name = ""};
+		widths[0] = MAX(widths[0], (int)strlen(row.name));
+		widths[1] = MAX(widths[1], (int)strlen(row.grants));
+	}
+	int status = json ? CLOG_OK : print_row((struct row){"NAME", "GRANTS", "CREATED", "ENDS"}, widths, err);
 	for (size_t i = 0; i < count && status == CLOG_OK; i++)
-		if (strncmp(settings[i].key, AUTH_TOKEN_KEY, strlen(AUTH_TOKEN_KEY)) == 0)
-			status = (json ? print_token_json : print_token)(&settings[i], err);
+		if (is_token(&settings[i]))
+			status = json ? print_token_json(&settings[i], err)
+			              : print_row(row_of(&settings[i]), widths, err);
 	return status == CLOG_OK ? output_flush(err) : status;
 }
 

@@ -11,36 +11,51 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/param.h>
 
-struct row {
-	const char *columns[MEMBERS_TEXT_COLUMNS];
-	char rooms[SERVICE_MEMBER_FIELDS][SERVICE_FIELD_SIZE];
-};
-
-static void fill_row(struct row *row, const struct remote *remote, const struct service_member *member)
+/* Returns the members as the server knows them, valid until the next call. */
+static const struct members_text *fetch(const struct remote *remote)
 {
-	row->columns[0] = member->name;
-	for (enum service_member_field field = 0; field < SERVICE_MEMBER_FIELDS; field++) {
-		const char *const text = service_member_field(remote->service, member, field, row->rooms[field]);
-		row->columns[1 + field] = text[0] != '\0' ? text : "-";
-	}
-}
-
-int members_text_print(struct remote *remote, struct clog_error *err)
-{
+	static struct members_text table; /* large */
 	struct service_member members[SERVICE_MEMBERS_MAX];
 	const size_t count = service_members(remote->service, members, SERVICE_MEMBERS_MAX);
-	int status = output_print(err, MEMBERS_TEXT_FORMAT, MEMBERS_TEXT_TITLES);
-	for (size_t i = 0; i < count && i < SERVICE_MEMBERS_MAX && status == CLOG_OK; i++) {
-		struct row row;
-		fill_row(&row, remote, &members[i]);
-		status = output_print(err, MEMBERS_TEXT_FORMAT, row.columns[0], row.columns[1], row.columns[2],
-		                      row.columns[3], row.columns[4], row.columns[5], row.columns[6], row.columns[7]);
+	table.count = MIN(count, SERVICE_MEMBERS_MAX);
+	for (size_t i = 0; i < table.count; i++) {
+		memcpy(table.rows[i][0], members[i].name, sizeof members[i].name);
+		for (enum service_member_field field = 0; field < SERVICE_MEMBER_FIELDS; field++) {
+			char room[SERVICE_FIELD_SIZE];
+			const char *const text = service_member_field(remote->service, &members[i], field, room);
+			snprintf(table.rows[i][1 + field], MEMBERS_TEXT_CELL_SIZE, "%s", text[0] != '\0' ? text : "-");
+		}
+	}
+	return &table;
+}
+
+static int print_table(const struct members_text *table, struct clog_error *err)
+{
+	static const char titles[MEMBERS_TEXT_COLUMNS][MEMBERS_TEXT_CELL_SIZE] = {
+		"NAME", "ADDRESS", "ROLE", "STATE", "MATCH", "LAG", "ID", "VERSION"};
+	int widths[MEMBERS_TEXT_COLUMNS] = {16, 24, 8, 12, 12, 8, 15};
+	int status = CLOG_OK;
+	for (size_t i = 0; i < table->count; i++)
+		for (size_t column = 0; column < MEMBERS_TEXT_COLUMNS; column++)
+			widths[column] = MAX(widths[column], (int)strlen(table->rows[i][column]));
+	for (size_t i = 0; i <= table->count && status == CLOG_OK; i++) {
+		const char(*const row)[MEMBERS_TEXT_CELL_SIZE] = i == 0 ? titles : table->rows[i - 1];
+		status = output_print(err, "%-*s %-*s %-*s %-*s %*s %*s  %-*s  %s\n", widths[0], row[0], widths[1],
+		                      row[1], widths[2], row[2], widths[3], row[3], widths[4], row[4], widths[5],
+		                      row[5], widths[6], row[6], row[7]);
 	}
 	return status;
 }
 
-void members_text_json(struct json_out *json, const char *const columns[MEMBERS_TEXT_COLUMNS])
+int members_text_print(struct remote *remote, struct clog_error *err)
+{
+	return print_table(fetch(remote), err);
+}
+
+/* Adds a member's fields to an open object; "-" becomes null. */
+static void add_fields(struct json_out *json, const char columns[MEMBERS_TEXT_COLUMNS][MEMBERS_TEXT_CELL_SIZE])
 {
 	static const char *const keys[MEMBERS_TEXT_COLUMNS] = {"name",  "address", "role", "state",
 	                                                       "match", "lag",     "id",   "version"};
@@ -64,30 +79,25 @@ void members_text_json(struct json_out *json, const char *const columns[MEMBERS_
 
 void members_text_array(struct json_out *json, struct remote *remote)
 {
-	struct service_member members[SERVICE_MEMBERS_MAX];
-	const size_t count = service_members(remote->service, members, SERVICE_MEMBERS_MAX);
+	const struct members_text *const table = fetch(remote);
 	json_out_array(json, "members");
-	for (size_t i = 0; i < count && i < SERVICE_MEMBERS_MAX; i++) {
-		struct row row;
-		fill_row(&row, remote, &members[i]);
+	for (size_t i = 0; i < table->count; i++) {
 		json_out_object(json, NULL);
-		members_text_json(json, row.columns);
+		add_fields(json, table->rows[i]);
 		json_out_end(json);
 	}
 	json_out_end(json);
 }
 
-static int print_json(struct remote *remote, struct clog_error *err)
+int members_text_write(const struct members_text *table, bool json, struct clog_error *err)
 {
-	struct service_member members[SERVICE_MEMBERS_MAX];
-	const size_t count = service_members(remote->service, members, SERVICE_MEMBERS_MAX);
+	if (!json)
+		return print_table(table, err);
 	int status = CLOG_OK;
-	for (size_t i = 0; status == CLOG_OK && i < count && i < SERVICE_MEMBERS_MAX; i++) {
-		struct json_out json = json_out_begin();
-		struct row row;
-		fill_row(&row, remote, &members[i]);
-		members_text_json(&json, row.columns);
-		status = json_line_finish(&json, err);
+	for (size_t i = 0; status == CLOG_OK && i < table->count; i++) {
+		struct json_out object = json_out_begin();
+		add_fields(&object, table->rows[i]);
+		status = json_line_finish(&object, err);
 	}
 	return status;
 }
@@ -98,7 +108,7 @@ int members_text_list(const struct target *target, bool json, struct clog_error 
 	int status = remote_open(&remote, target, 1, err);
 	if (status != CLOG_OK)
 		return status;
-	status = json ? print_json(&remote, err) : members_text_print(&remote, err);
+	status = members_text_write(fetch(&remote), json, err);
 	if (status == CLOG_OK)
 		status = output_flush(err);
 	if (status == CLOG_OK && output_errors_are_for_people())

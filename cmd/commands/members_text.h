@@ -12,14 +12,18 @@ struct remote;
 struct target;
 
 #define MEMBERS_TEXT_COLUMNS 8u
-#define MEMBERS_TEXT_FORMAT "%-16s %-24s %-8s %-12s %12s %8s  %-15s  %s\n"
-#define MEMBERS_TEXT_TITLES "NAME", "ADDRESS", "ROLE", "STATE", "MATCH", "LAG", "ID", "VERSION"
+#define MEMBERS_TEXT_CELL_SIZE 272u /* bytes of the longest name or field, including the NUL */
 
-/* Print the members, a line for each, behind a line of titles. The first by output_print. */
+/* Each member's name, and its fields in the order of enum service_member_field; "-" for an unknown one. */
+struct members_text {
+	char rows[SERVICE_MEMBERS_MAX][MEMBERS_TEXT_COLUMNS][MEMBERS_TEXT_CELL_SIZE];
+	size_t count;
+};
+
+/* Print the members, a line for each, as JSON or behind a line of titles. The first two do not flush the output. */
+int members_text_write(const struct members_text *table, bool json, struct clog_error *err);
 int members_text_print(struct remote *remote, struct clog_error *err);
 int members_text_list(const struct target *target, bool json, struct clog_error *err);
-/* Adds a member's fields to an open object, from the columns of its line; "-" becomes null. */
-void members_text_json(struct json_out *json, const char *const columns[MEMBERS_TEXT_COLUMNS]);
 /* Adds the array "members". */
 void members_text_array(struct json_out *json, struct remote *remote);
 /* Changes a member: role is one's name, "leader", or NULL to remove it. Waits until it is done. */
