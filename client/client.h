@@ -29,6 +29,7 @@ struct uv_loop_s;
 
 #define CLIENT_SERVERS_MAX 16u    /* addresses in options, and members */
 #define CLIENT_DEADLINE_MS 10000u /* default */
+#define CLIENT_PORT "8400"        /* of a server that is named without one */
 /* Before a list of servers: a token may go to these without TLS. It goes to no member that the list does not name. */
 #define CLIENT_PLAINTEXT "plaintext://"
 

@@ -29,6 +29,15 @@ static int add(struct client *client, const char *address, struct server **serve
 	return rc;
 }
 
+/* Gives a bare host the default port. */
+static void complete(char address[SERVICE_ADDRESS_SIZE])
+{
+	const size_t size = strlen(address);
+	if (size > 0 && (strchr(address, ':') == NULL || address[size - 1] == ']') &&
+	    size + sizeof ":" CLIENT_PORT <= SERVICE_ADDRESS_SIZE)
+		memcpy(address + size, ":" CLIENT_PORT, sizeof ":" CLIENT_PORT);
+}
+
 static int add_seed(struct client *client, const char *text, size_t size, struct clog_error *err)
 {
 	char address[SERVICE_ADDRESS_SIZE], host[CHANNEL_HOST_SIZE], port[CHANNEL_PORT_SIZE];
@@ -44,6 +53,11 @@ static int add_seed(struct client *client, const char *text, size_t size, struct
 	const int is_local = local_parse(address, &local, err);
 	if (is_local < 0)
 		return is_local;
+	if (size > 0 && strspn(address, "0123456789") == size)
+		return clog_error_set(err, -EINVAL, "%s: missing host: expected HOST:PORT, as in localhost:%s", address,
+		                      address);
+	if (!is_local)
+		complete(address);
 	int rc = is_local ? 0 : channel_split(address, host, port, err);
 	if (rc == 0 && !is_local && strtoul(port, NULL, 10) == 0)
 		rc = clog_error_set(err, -EINVAL, "%s: cannot connect to port 0", address);

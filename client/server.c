@@ -11,6 +11,8 @@
 #include <string.h>
 
 #define SLOW_RATE 100u /* bytes a millisecond: a large call has the time that it takes at this rate */
+#define RIGHT_PORT "the port of clogd's --grpc (usually " CLIENT_PORT ")"
+#define CLOSED "the server closed the connection immediately; use " RIGHT_PORT ", not that of --http, --kafka or --peer"
 
 static const struct channel_ops channel_ops;
 
@@ -62,7 +64,8 @@ static void dial(struct server *server)
 	if (tls == NULL && client->credentials.token[0] != '\0' && !client->roster.plaintext &&
 	    !channel_is_loopback(address)) {
 		fail(server, -EACCES,
-		     "refusing to send a token to another machine without TLS; use TLS, or specify the server "
+		     "refusing to send a token to another machine without TLS; use TLS (--tls DIR), or, only on a "
+		     "trusted network, specify the server "
 		     "as " CLIENT_PLAINTEXT "HOST:PORT to allow it");
 		return;
 	}
@@ -190,6 +193,11 @@ static void on_bytes(void *arg, const void *data, size_t size)
 		     "the server requires TLS: this client's address is not in the server's --plaintext-from list");
 		return;
 	}
+	if (!server->heard && size >= strlen("HTTP/") && memcmp(data, "HTTP/", strlen("HTTP/")) == 0) {
+		server->refuses = true;
+		fail(server, -EPROTO, "this port serves HTTP, not gRPC; use " RIGHT_PORT);
+		return;
+	}
 	server->heard_ms = client_now(client);
 	server->pinged = false;
 	server->heard = true;
@@ -210,9 +218,10 @@ static void on_over(void *arg, int status, const char *sentence)
 	const bool tls = status == -EACCES || status == -EPROTO;
 	if (status == -EPROTO) /* it speaks otherwise than we do, and trying again does not help */
 		server->refuses = true;
-	else if (server->state == SERVER_OPEN && !server->heard && !server->is_local &&
-	         server->client->credentials.tls == NULL)
-		sentence = "the server closed the connection immediately; it may require TLS (--tls)";
+	else if (server->state == SERVER_OPEN && !server->heard && !server->is_local && !tls &&
+	         !server->client->view.known)
+		sentence = server->client->credentials.tls != NULL ? CLOSED
+		                                                   : CLOSED ". If you do, it may require TLS (--tls)";
 	server->absent = status == -ECONNREFUSED && server->turn == server->resolved.count;
 	fail_address(server, tls ? status : -EHOSTUNREACH, sentence);
 }

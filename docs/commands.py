@@ -279,6 +279,24 @@ def help_page(table: Table, command: Command, verb: Verb | None) -> list[str]:
     return [line for part in parts if part for line in ["", *part]][1:]
 
 
+def operands(form: Form) -> list[str]:
+    """A form's operands, of alternatives only the first. An optional one begins with a bracket."""
+    words = " ".join(form.words.split(" -- ")[0].split()[len(form.verbs()):]).replace("[NAME=]", "")
+    return [word for word in re.sub(r" ?\| [^]\s]+", "", words).split() if word.lstrip("[")[0] != "-"]
+
+
+def usage_rows(command: Command) -> Iterable[str]:
+    """Yields a struct usage for each verb."""
+    for verb in dict.fromkeys("".join(form.verbs()[1:]) for form in command.forms):
+        forms = [form for form in command.forms if "".join(form.verbs()[1:]) == verb]
+        spellings = " ".join(word for form in forms for option in form.options for word in option.spellings)
+        lists = [operands(form) for form in forms]
+        needed = min(("".join(word + " " for word in words if word[0] != "[") for words in lists), key=len)
+        most = "INT_MAX" if "..." in str(lists) else max(map(len, lists))
+        texts = (command.name, verb, forms[0].text, f" {spellings} ", needed)
+        yield f"{{{', '.join(map(json.dumps, texts))}, {most}}},\n"
+
+
 def help_source(table: Table) -> str:
     def string(lines: list[str]) -> str:
         return "".join("\n\t" + json.dumps(line + "\n") for line in lines)
@@ -287,8 +305,11 @@ def help_source(table: Table) -> str:
              *((command.name, verb.word if verb else "", help_page(table, command, verb))
                for command in table.commands for verb in [None, *command.verbs])]
     texts = "".join(f'{{"{name}", "{verb}",{string(lines)}}},\n' for name, verb, lines in pages)
+    usages = "".join(row for command in table.commands for row in usage_rows(command))
     return (f'/* docs/commands.py makes this from {TABLE}. */\n#include "cmd/commands/help.h"\n'
+            '#include "cmd/tool/usage.h"\n#include <limits.h>\n'
             '#pragma GCC diagnostic ignored "-Woverlength-strings"\n'
+            f"const struct usage usages[] = {{\n{usages}{{0}}}};\n"
             f"const char help_overview[] ={string(help_overview(table))};\n"
             f"const struct help_page help_pages[] = {{\n{texts}{{0}}}};\n")
 

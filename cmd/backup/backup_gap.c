@@ -76,8 +76,8 @@ struct service_log *backup_gap_add(struct copy *copy, const struct service_log *
 	struct service_log *const made = copy->log_count <= SERVICE_LOGS_MAX ? add(copy, like, rename) : NULL;
 	if (made == NULL)
 		backup_report(&copy->reports,
-		              "the log '%s' was only partly copied: the backup holds too many logs; use --trim to "
-		              "drop removed logs, or back up into an empty folder",
+		              "the log '%s' was only partly copied: the backup holds too many logs; back up into an "
+		              "empty folder, or use --trim to drop removed logs and all trimmed records",
 		              like->name);
 	return made;
 }

@@ -104,10 +104,11 @@ static int check_cluster(struct copy *copy)
 	memcpy(state->ids, ids, sizeof ids);
 	if (same)
 		return CLOG_OK;
-	return clog_fail(copy->fetch.err, -EINVAL,
-	                 "%s: nothing was changed: this looks like a backup of a different cluster (no members or "
-	                 "records in common); use another folder, or pass --same-cluster if you are sure",
-	                 copy->fetch.backup.path);
+	return clog_fail(
+		copy->fetch.err, -EINVAL,
+		"%s: nothing was changed: this looks like a backup of a different cluster (no members or "
+		"records in common); check --server and the folder. Pass --same-cluster only if both are right",
+		copy->fetch.backup.path);
 }
 
 /* ---- Logs and records that the cluster has deleted ---- */
@@ -164,8 +165,8 @@ static int trim_fragment(struct copy *copy, struct source *source, struct servic
 static void leave_out(struct copy *copy, struct source *source)
 {
 	backup_report(&copy->reports,
-	              "the log '%s' was not copied: the backup holds too many logs; use --trim to drop removed "
-	              "logs, or back up into an empty folder",
+	              "the log '%s' was not copied: the backup holds too many logs; back up into an empty folder, or "
+	              "use --trim to drop removed logs and all trimmed records",
 	              source->log.name);
 	source->log.name[0] = '\0';
 }

@@ -13,7 +13,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define BROKERS_FILE "kafka"
+#define CONFIGURATION "config.yaml"
 #define BROKERS "BROKERS" /* the placeholder for the brokers' addresses in a template */
 #define SCRIPT_BROKERS " -b '"
 #define BLANKS " \t\r\n"
@@ -304,20 +304,20 @@ static int check_brokers(const char *brokers, struct clog_error *err)
 	}
 }
 
-int client_files_remember(const char *authority, const char *brokers, struct clog_error *err)
+int client_files_remember(const char *authority, const char *name, const char *addresses, struct clog_error *err)
 {
 	char line[CLIENT_FILES_BROKERS_SIZE + 1];
-	snprintf(line, sizeof line, "%s\n", brokers);
-	return tls_file_replace(authority, BROKERS_FILE, line, strlen(line), err);
+	snprintf(line, sizeof line, "%s\n", addresses);
+	return tls_file_replace(authority, name, line, strlen(line), err);
 }
 
-/* Reads the brokers' addresses from the CA's folder. The file may have several lines or a byte order mark. */
-static int recall(const char *authority, struct buffer *text, struct clog_error *err)
+/* Reads a list of addresses from the CA's folder. The file may have several lines or a byte order mark. */
+static int recall(const char *authority, const char *name, struct buffer *text, struct clog_error *err)
 {
 	struct buffer file = {0};
 	struct clog_error fault;
 	char *rest = NULL;
-	int rc = read_text(authority, BROKERS_FILE, &file);
+	int rc = read_text(authority, name, &file);
 	char *at = rc == 0 ? (char *)file.data + (strncmp(file.data, "\xef\xbb\xbf", 3) == 0 ? 3 : 0) : NULL;
 	for (const char *word; rc == 0 && (word = strtok_r(at, "," BLANKS, &rest)) != NULL; at = NULL)
 		rc = buffer_add(text, ",", text->size > 0) != 0 ? -ENOMEM : buffer_add(text, word, strlen(word));
@@ -327,8 +327,32 @@ static int recall(const char *authority, struct buffer *text, struct clog_error 
 	if (rc == 0)
 		rc = buffer_add(text, "", 1);
 	if (rc == 0 && check_brokers(text->data, &fault) != 0)
-		return clog_error_set(err, -EBADMSG, "%s/" BROKERS_FILE ": %s", authority, fault.text);
-	return fail(rc, authority, BROKERS_FILE, err);
+		return clog_error_set(err, -EBADMSG, "%s/%s: %s", authority, name, fault.text);
+	return fail(rc, authority, name, err);
+}
+
+static int create_configuration(const char *folder, const char *servers)
+{
+	char path[PATH_MAX];
+	if (snprintf(path, sizeof path, "%s/" CONFIGURATION, folder) >= (int)sizeof path)
+		return -ENAMETOOLONG;
+	FILE *const file = fopen(path, "wxe");
+	if (file == NULL)
+		return errno == EEXIST ? 0 : -errno;
+	fprintf(file, "# Settings for clog(1). Copy this folder to ~/.config/clog.\ntls: .\nserver: \"%s\"\n", servers);
+	const int rc = fflush(file) != 0 || fsync(fileno(file)) != 0 ? -errno : 0;
+	fclose(file);
+	return rc;
+}
+
+int client_files_configure(const char *folder, const char *authority, struct clog_error *err)
+{
+	struct buffer noted = {0};
+	int rc = recall(authority, CLIENT_FILES_SERVERS, &noted, err);
+	if (rc == 0 && noted.size > 0)
+		rc = fail(create_configuration(folder, noted.data), folder, CONFIGURATION, err);
+	buffer_finish(&noted);
+	return rc;
 }
 
 int client_files_write(const char *folder, const char *authority, struct clog_error *err)
@@ -336,7 +360,7 @@ int client_files_write(const char *folder, const char *authority, struct clog_er
 	struct buffer noted = {0};
 	int rc = client_files_refresh(folder, err);
 	if (rc == 0)
-		rc = recall(authority, &noted, err);
+		rc = recall(authority, CLIENT_FILES_BROKERS, &noted, err);
 	if (rc == 0 && noted.size > 0)
 		rc = update_all(folder, noted.data, err);
 	buffer_finish(&noted);
@@ -351,10 +375,11 @@ int client_files_refresh(const char *folder, struct clog_error *err)
 int client_files_set_brokers(const char *folder, const char *authority, struct clog_error *err)
 {
 	struct buffer noted = {0};
-	int rc = recall(authority, &noted, err);
+	int rc = recall(authority, CLIENT_FILES_BROKERS, &noted, err);
 	if (rc == 0 && noted.size == 0)
 		rc = clog_error_set(err, -ENOENT,
-		                    "%s/" BROKERS_FILE ": missing or empty; list the brokers there as HOST:PORT",
+		                    "%s/" CLIENT_FILES_BROKERS
+		                    ": missing or empty; list the brokers there as HOST:PORT",
 		                    authority);
 	for (size_t i = 0; i < FORMAT_COUNT && rc == 0; i++)
 		rc = replace_brokers(&formats[i], folder, noted.data, err);

@@ -1,4 +1,4 @@
-/* client_files: ready-made settings files for Kafka clients, in a client's certificate folder.
+/* client_files: ready-made settings files for clog and Kafka clients, in a client's certificate folder.
  *
  * Kafka clients resolve paths against their working directory, so these files contain no paths. kcat.sh finds the
  * certificates beside itself. librdkafka.json and java.properties embed the certificates and the key, so only their
@@ -12,8 +12,14 @@ struct clog_error;
 
 #define CLIENT_FILES_BROKERS_SIZE 4352u /* bytes of a list of 16 HOST:PORT addresses, including the NUL */
 
-/* Saves the brokers' addresses in the CA's folder, for the settings files of clients that the CA issues later. */
-int client_files_remember(const char *authority, const char *brokers, struct clog_error *err);
+/* The files in the CA's folder that list the members' Kafka and gRPC addresses. */
+#define CLIENT_FILES_BROKERS "kafka"
+#define CLIENT_FILES_SERVERS "servers"
+
+/* Saves one of these lists, for the settings files of clients that the CA issues later. */
+int client_files_remember(const char *authority, const char *name, const char *addresses, struct clog_error *err);
+/* Creates clog's config.yaml, if the folder has none and the CA's folder lists servers. */
+int client_files_configure(const char *folder, const char *authority, struct clog_error *err);
 /* Refreshes the folder's settings files. If the CA's folder lists brokers, also creates the missing files. */
 int client_files_write(const char *folder, const char *authority, struct clog_error *err);
 /* Embeds the folder's current certificates and key in its existing settings files. Their other settings, owners and

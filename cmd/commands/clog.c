@@ -7,9 +7,10 @@
 #include "cmd/lifecycle/background.h"
 #include "cmd/options/init.h"
 #include "cmd/options/process.h"
+#include "cmd/tool/advice.h"
 #include "cmd/tool/report.h"
-#include "cmd/tool/suggest.h"
 #include "cmd/tool/target.h"
+#include "cmd/tool/usage.h"
 
 #include <getopt.h>
 #include <stdbool.h>
@@ -40,14 +41,31 @@ static int print_help(int argc, char *argv[], struct clog_error *err)
 	return help_print(named ? argc - 1 : 0, argv + 1, err);
 }
 
-/* If a command has refused its words because the second one is mistyped, says that instead. */
-static int refuse_verb(const char *name, int count, char *const words[], struct clog_error *err)
+/* Runs a command with its own words, unless it has no use for one of the common options. */
+static int dispatch(const struct command *command, struct target *target, int argc, char *argv[],
+                    struct clog_error *err)
 {
-	char nearest[SUGGEST_SIZE];
-	const char *const typed = suggest_verb(name, count, words, nearest);
-	if (typed == NULL)
+	/* An alias may put the options in front of every command. */
+	const bool about = strcmp(command->name, "help") == 0 || strcmp(command->name, "version") == 0;
+	clog_command = about ? "" : command->name;
+	const bool local = command->local &&
+	                   (command->except == NULL || argc < 2 || strcmp(argv[1], command->except) != 0);
+	if (target->told && local && !about)
+		return clog_refuse(
+			err,
+			"'clog %s' does not contact a server, so it does not accept --server, --tls or --token-file",
+			command->name);
+	if (target->log_told && command->logs == COMMAND_NO_LOG && !about)
+		return clog_refuse(err, "'clog %s' does not accept --log", command->name);
+	if (!local && target_complete(target, look_up, NULL, err) != 0)
 		return CLOG_USAGE;
-	return clog_refuse(err, "unknown command '%s %s' (did you mean '%s %s'?)", name, typed, name, nearest);
+	if (command->logs != COMMAND_ONE_LOG)
+		target->log = target->log_told ? target->log : NULL;
+	else if (command->run == clog_read || command->run == clog_tail)
+		target->pace = CLIENT_FOLLOWING;
+	else
+		target->pace = CLIENT_QUIET;
+	return command->run(target, argc, argv, err);
 }
 
 static int run(int argc, char *argv[], struct clog_error *err)
@@ -60,35 +78,22 @@ static int run(int argc, char *argv[], struct clog_error *err)
 		return print_help(argc, argv, err);
 	if (target_take(&target, &argc, argv, look_up, NULL, err) != 0)
 		return CLOG_USAGE;
+	if (argc < 2 && (target.told || target.log_told))
+		clog_refuse(err, "missing command; note that --server, --tls, --token-file and --log each take the "
+		                 "next word as their value");
 	if (argc < 2)
 		return help_print(0, NULL, err) == CLOG_OK ? CLOG_USAGE : CLOG_FAILED;
 	report_quiet = target.quiet;
 	const char *const name = strcmp(argv[1], "-h") == 0 ? "help" : argv[1];
 	const struct command *const command = help_find(strcmp(name, "--version") == 0 ? "version" : name);
 	if (command == NULL)
-		return clog_refuse_command(argv[1], err);
-	/* An alias may put the options in front of every command. */
-	const bool about = strcmp(command->name, "help") == 0 || strcmp(command->name, "version") == 0;
-	clog_command = about ? "" : command->name;
-	const bool local = command->local &&
-	                   (command->except == NULL || argc < 3 || strcmp(argv[2], command->except) != 0);
-	if (target.told && local && !about)
-		return clog_refuse(
-			err,
-			"'clog %s' does not contact a server, so it does not accept --server, --tls or --token-file",
-			name);
-	if (target.log_told && command->logs == COMMAND_NO_LOG && !about)
-		return clog_refuse(err, "'clog %s' does not accept --log", name);
-	if (!local && target_complete(&target, look_up, NULL, err) != 0)
-		return CLOG_USAGE;
-	if (command->logs != COMMAND_ONE_LOG)
-		target.log = target.log_told ? target.log : NULL;
-	else if (command->run == clog_read || command->run == clog_tail)
-		target.pace = CLIENT_FOLLOWING;
-	else
-		target.pace = CLIENT_QUIET;
-	const int status = command->run(&target, argc - 1, argv + 1, err);
-	return status == CLOG_USAGE ? refuse_verb(command->name, argc - 2, argv + 2, err) : status;
+		return usage_refuse_command(argv[1], err);
+	const int status = dispatch(command, &target, argc - 1, argv + 1, err);
+	if (status == CLOG_USAGE)
+		usage_explain(command->name, argc - 2, argv + 2, err);
+	if (status != CLOG_OK)
+		advice_add(command->name, &target, err);
+	return status;
 }
 
 static int run_and_report(int argc, char *argv[])

@@ -80,7 +80,8 @@ static int set(const struct target *target, const char *path, bool force, struct
 		               AUTH_ACL_SIZE_MAX);
 	else if (size == 0)
 		clog_error_set(err, -EINVAL,
-		               "%s is empty; to remove the access list, run 'clog acl unset'. To deny all access, use "
+		               "%s is empty; write the rules into it. 'clog acl unset' removes the list, which gives "
+		               "every certificate all rights. To deny all access, use "
 		               "a file that contains only a comment",
 		               input.name);
 	else if (auth_acl_check(text, (size_t)size, &wrong) != 0)

@@ -18,6 +18,8 @@
 #include <string.h>
 #include <unistd.h>
 
+#define TEXT_ADVICE "name one existing file, or pass text on stdin: echo TEXT | clog append --log %s"
+
 struct words {
 	bool lines;
 	bool json; /* lines, each with a record */
@@ -100,7 +102,10 @@ static int take_option(struct words *words, int found, char *argv[], struct clog
 	case OPTION_APPEND_AT:
 		return numbers_read(optarg, UINT64_MAX - 1, &words->at)
 		               ? CLOG_OK
-		               : clog_refuse(err, "invalid offset '%s' for --at", optarg);
+		               : clog_refuse(
+					 err,
+					 "invalid offset '%s' for --at: expected a number; to delay a job, use --due",
+					 optarg);
 	case OPTION_APPEND_KEY:
 		words->attributes.key = bytes_of(optarg);
 		return CLOG_OK;
@@ -118,7 +123,7 @@ static int take_option(struct words *words, int found, char *argv[], struct clog
 	}
 }
 
-static int take_words(struct words *words, int argc, char *argv[], struct clog_error *err)
+static int take_words(struct words *words, const struct target *target, int argc, char *argv[], struct clog_error *err)
 {
 	*words = (struct words){.at = SERVICE_ANYWHERE};
 	optind = 0;
@@ -127,10 +132,19 @@ static int take_words(struct words *words, int argc, char *argv[], struct clog_e
 		if (status != CLOG_OK)
 			return status;
 	}
-	if (argc - optind > 1) /* of two words, the one that is not a file may be meant as the log */
-		return access(argv[optind], F_OK) != 0 && strcmp(argv[optind], "-") != 0
-		               ? clog_refuse_log(argv[optind], err)
-		               : clog_refuse_extra(argv[optind + 1], err);
+	if (argc - optind > 1 && (access(argv[optind], F_OK) == 0 || strcmp(argv[optind], "-") == 0))
+		return clog_refuse(err,
+		                   "unexpected argument '%s'; append one file at a time, and name the log with --log",
+		                   argv[optind + 1]);
+	if (argc - optind > 1) { /* the first word is not a file, so it may be meant as the log or as text */
+		struct clog_error cause;
+		clog_refuse_log(argv[optind], &cause);
+		const bool is_text = target->log_told ||
+		                     service_log_name_flaw(argv[optind], strlen(argv[optind])) != NULL;
+		return is_text ? clog_refuse(err, "unexpected argument '%s'; " TEXT_ADVICE, argv[optind],
+		                             target->log_told ? target->log : "LOG")
+		               : clog_refuse(err, "%s; " TEXT_ADVICE, cause.text, "LOG");
+	}
 	words->path = optind < argc ? argv[optind] : NULL;
 	if (finish_due(words, err) != CLOG_OK)
 		return CLOG_USAGE;
@@ -192,16 +206,25 @@ static int append_record(const struct target *target, const struct words *words,
 	return status;
 }
 
+/* The argument names no file, so it may be meant as the log or as the record. */
+static void explain_path(const struct target *target, const char *path, struct clog_error *err)
+{
+	struct clog_error hint = {0};
+	if (!target->log_told && strchr(path, '.') == NULL && service_log_name_flaw(path, strlen(path)) == NULL)
+		clog_error_set(&hint, 0, " (did you mean --log %s?)", path);
+	clog_error_set(err, err->code, "%.200s: %s%s; " TEXT_ADVICE, path, strerror(-err->code), hint.text,
+	               target->log != NULL ? target->log : "LOG");
+}
+
 int clog_append(const struct target *target, int argc, char *argv[], struct clog_error *err)
 {
 	struct words words;
 	struct input input;
-	int status = take_words(&words, argc, argv, err);
+	int status = take_words(&words, target, argc, argv, err);
 	if (status == CLOG_OK)
 		status = input_open(&input, words.path, err);
-	if (status == CLOG_FAILED && err->code == -ENOENT && !target->log_told && strpbrk(words.path, "./") == NULL)
-		clog_error_set(err, -ENOENT, "%s: %s (did you mean --log %s?)", words.path, strerror(ENOENT),
-		               words.path);
+	if (status == CLOG_FAILED && (err->code == -ENOENT || err->code == -ENAMETOOLONG))
+		explain_path(target, words.path, err);
 	if (status != CLOG_OK)
 		return status;
 	struct target appending = *target;

@@ -123,6 +123,10 @@ static int init(int argc, char *argv[], struct clog_error *err)
 		return clog_refuse(err, "'clog cert init' does not accept --out or --host");
 	const int rc = tls_authority_create(words.others[0], words.cluster,
 	                                    words.days != 0 ? words.days : TLS_ROOT_DAYS, err);
+	if (rc == -EEXIST) {
+		const struct clog_error cause = *err;
+		clog_error_set(err, rc, "%s. Use it with 'clog cert client', or choose another folder", cause.text);
+	}
 	if (rc == 0)
 		report_change("created a CA for the cluster '%s' in %s", words.cluster, words.others[0]);
 	return status_of(rc);
@@ -157,6 +161,8 @@ static int issue(int argc, char *argv[], enum tls_kind kind, struct clog_error *
 	if (rc == 0)
 		rc = kind == TLS_CLIENT ? client_files_write(words.out, words.others[0], err)
 		                        : client_files_refresh(words.out, err);
+	if (rc == 0 && kind == TLS_CLIENT && !had) /* a folder that is in use keeps its settings */
+		rc = client_files_configure(words.out, words.others[0], err);
 	if (rc == 0) {
 		report_change("wrote a certificate for the %s '%s' to %s", argv[0], wanted.name, words.out);
 		cert_notes_authority(words.others[0], words.out, wanted.days);
@@ -252,5 +258,5 @@ int clog_cert(const struct target *target, int argc, char *argv[], struct clog_e
 		return renew(argc - 1, argv + 1, err);
 	if (strcmp(command, "install") == 0)
 		return install(argc - 1, argv + 1, err);
-	return clog_refuse(err, "expected a subcommand: init, member, client, renew or install");
+	return clog_refuse(err, "the subcommand must come directly after 'cert'");
 }

@@ -197,7 +197,7 @@ static void print_member(FILE *file, const struct plan *plan, const struct membe
 /* Writes a member's folder with its certificate and configuration, or the administrator's if `member` is NULL. */
 static int write_folder(const struct plan *plan, const struct member *member, struct clog_error *err)
 {
-	char path[2 * TLS_NAME_SIZE], addresses[CLIENT_FILES_BROKERS_SIZE];
+	char path[2 * TLS_NAME_SIZE];
 	const char *const host = member != NULL ? member->host : NULL;
 	const struct tls_issue issue = {.kind = member != NULL ? TLS_MEMBER : TLS_CLIENT,
 	                                .name = member != NULL ? member->name : ADMIN,
@@ -205,18 +205,13 @@ static int write_folder(const struct plan *plan, const struct member *member, st
 	                                .host_count = member != NULL,
 	                                .days = TLS_LEAF_DAYS};
 	const int rc = tls_issue(AUTHORITY, &issue, issue.name, err);
-	if (rc != 0)
+	if (rc != 0 || member == NULL)
 		return rc;
-	snprintf(path, sizeof path, "%s/%s", issue.name, member != NULL ? "clogd.yaml" : "config.yaml");
+	snprintf(path, sizeof path, "%s/clogd.yaml", issue.name);
 	FILE *const file = fopen(path, "wxe");
 	if (file == NULL)
 		return clog_error_set(err, -errno, "%s: %s", path, strerror(errno));
-	if (member != NULL) {
-		print_member(file, plan, member);
-	} else {
-		fputs("# Settings for clog(1). Copy this folder to ~/.config/clog.\ntls: .\n", file);
-		fprintf(file, "server: \"%s\"\n", list_addresses(plan, GRPC, addresses));
-	}
+	print_member(file, plan, member);
 	const int error = fflush(file) != 0 || fsync(fileno(file)) != 0 ? errno : 0;
 	fclose(file);
 	return error == 0 ? 0 : clog_error_set(err, -error, "%s: %s", path, strerror(error));
@@ -232,10 +227,15 @@ static int check_absent(const char *folder, struct clog_error *err)
 	                      folder);
 }
 
-static int write_for_kafka(const struct plan *plan, struct clog_error *err)
+static int write_for_clients(const struct plan *plan, struct clog_error *err)
 {
-	char brokers[CLIENT_FILES_BROKERS_SIZE];
-	const int rc = client_files_remember(AUTHORITY, list_addresses(plan, KAFKA, brokers), err);
+	char addresses[CLIENT_FILES_BROKERS_SIZE];
+	int rc = client_files_remember(AUTHORITY, CLIENT_FILES_SERVERS, list_addresses(plan, GRPC, addresses), err);
+	if (rc == 0 && plan->kafka)
+		rc = client_files_remember(AUTHORITY, CLIENT_FILES_BROKERS, list_addresses(plan, KAFKA, addresses),
+		                           err);
+	if (rc == 0)
+		rc = client_files_configure(ADMIN, AUTHORITY, err);
 	return rc == 0 ? client_files_write(ADMIN, AUTHORITY, err) : rc;
 }
 
@@ -253,7 +253,7 @@ static int write_all(const struct plan *plan, struct clog_error *err)
 		rc = write_folder(plan, &plan->members[i], err);
 	if (rc == 0)
 		rc = write_folder(plan, NULL, err);
-	return rc == 0 && plan->kafka ? write_for_kafka(plan, err) : rc;
+	return rc == 0 ? write_for_clients(plan, err) : rc;
 }
 
 /* Prints each dashboard's URL and fingerprint. Browsers do not trust the new CA, so users must compare by hand. */

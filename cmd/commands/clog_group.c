@@ -57,6 +57,10 @@ int clog_group(const struct target *target, int argc, char *argv[], struct clog_
 	char **const words = argv + optind;
 	const int count = argc - optind;
 	const struct form *const form = find_form(count, words, since);
+	if (form == NULL && count == 4 && !since && strcmp(words[0], "move") == 0)
+		return clog_refuse(err, "invalid position '%s': expected first | end | --since WHEN", words[3]);
+	if (form == NULL && count == 4 && !since && strcmp(words[0], "keep") == 0)
+		return clog_refuse(err, "invalid value '%s': " PARSE_SWITCH_EXPECTED, words[3]);
 	if (form == NULL && count > 0 && strcmp(words[0], "move") == 0)
 		return clog_refuse(err, "usage: clog group move TOPIC GROUP first | end | --since WHEN");
 	if (form == NULL && (count < 1 || count > 2 || since || strcmp(words[0], "list") != 0))

@@ -41,11 +41,7 @@ static bool has(const struct words *words, unsigned bits)
 /* Puts a message for a failed request into `err`, starting with `what`. Returns the exit status. */
 static int explain(struct remote *remote, int status, const char *what, struct clog_error *err)
 {
-	if (status == -EMEDIUMTYPE)
-		clog_error_set(err, status,
-		               "%s: the log is not compacted; turn compaction on with 'clog retain %s --compact'", what,
-		               remote_log(remote).name);
-	else if (status == -E2BIG || status == -EMSGSIZE || status == -ENOBUFS)
+	if (status == -E2BIG || status == -EMSGSIZE || status == -ENOBUFS)
 		clog_error_set(err, status, "%s: %s", what, service_error(status)->message);
 	else
 		remote_fail(remote, status, what, err);
@@ -214,7 +210,7 @@ static int change_key(struct remote *remote, const struct words *words, struct s
 	if (!service_key_change_reads(&change) && !log.compact)
 		fprintf(stderr,
 		        "clog: the record was appended, but you cannot look it up by key because the log '%s' is not "
-		        "compacted\n",
+		        "compacted; name a compacted log with --log\n",
 		        log.name);
 	if (change.action != SERVICE_KEY_REMOVE)
 		return output_print(err, "%" PRIu64 "\n", change.offset);
@@ -306,9 +302,12 @@ static const struct verb *take_verb(struct words *words, int count, char *const 
 	if (count > 2)
 		words->second = bytes_of(rest[2]);
 	if (verb == NULL)
-		clog_refuse(err, "expected a subcommand: get, list, lock, locks, put, remove, rename or unlock");
+		clog_refuse(err, "the subcommand must come directly after 'key'; name the log with --log");
 	else if (count - 1 == verb->most + 1 && verb->run != put && !log_told)
 		clog_refuse_log(rest[1], err);
+	else if (count - 1 > verb->most && verb->run == put)
+		clog_refuse(err, "unexpected argument '%s'; name the log with --log, and quote a value that has spaces",
+		            rest[verb->most + 1]);
 	else if (count - 1 > verb->most)
 		clog_refuse_extra(rest[verb->most + 1], err);
 	else if (count - 1 < verb->least)

@@ -67,7 +67,7 @@ int clog_key_lock(const struct target *target, int argc, char *argv[], struct cl
 		end += 2;
 	}
 	if (optind == end || end + 1 >= argc)
-		return clog_refuse(err, "usage: clog key lock KEY -- COMMAND [ARGUMENT...]");
+		return clog_refuse(err, "missing %s", optind == end ? "KEY" : "'--' followed by the command");
 	if (end - optind > 1)
 		return clog_refuse_log(argv[optind], err);
 	options.key = argv[optind];

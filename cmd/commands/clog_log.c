@@ -193,8 +193,9 @@ static int explain_spared_keys(const char *name, struct clog_error *err)
 {
 	clog_error_set(err, -EPERM,
 	               "cannot trim a compacted log: keys would lose their current values. To delete only old values, "
-	               "run 'clog log compact %s'; to allow trimming, use 'clog retain' with --expire-keys yes",
-	               name);
+	               "run 'clog log compact %s'; to let trimming and retention delete keys, use 'clog retain %s' "
+	               "with --expire-keys yes",
+	               name, name);
 	return CLOG_FAILED;
 }
 
@@ -334,9 +335,12 @@ int clog_trim(const struct target *target, int argc, char *argv[], struct clog_e
 		return CLOG_USAGE;
 	const int logs = words.count > 0 && !numbers_is_range(words.rest[0]);
 	if (words.count - logs != (words.all ? 0 : 1))
-		return clog_refuse(err, "expected either the first offset to keep or --all");
+		return clog_refuse(err, "expected either the first offset to keep or --all (which deletes every "
+		                        "record), after the log's name");
 	if (!words.all && !numbers_read(words.rest[logs], UINT64_MAX - 1, &command.offset))
-		return clog_refuse(err, "invalid offset '%s'", words.rest[logs]);
+		return clog_refuse(
+			err, "invalid offset '%s': expected a number; to delete by age or size, see 'clog help retain'",
+			words.rest[logs]);
 	if (target_take_log(&named, logs, words.rest, err) != CLOG_OK)
 		return CLOG_USAGE;
 	return change(&named, command, words.all, err);
@@ -421,6 +425,10 @@ int clog_topic(const struct target *target, int argc, char *argv[], struct clog_
 	if (take_words(&words, argc, argv, COMMAND_TOPIC, err) != CLOG_OK)
 		return CLOG_USAGE;
 	const enum service_topic_kind kind = find_topic_form(&words);
+	if (kind == SERVICE_TOPIC_KINDS && words.count == 2 && !words.all && strcmp(words.rest[0], "trim") == 0)
+		return clog_refuse(
+			err,
+			"missing --all, which deletes every record; to delete only old ones, use 'clog topic retain'");
 	if (kind == SERVICE_TOPIC_KINDS)
 		return clog_refuse(err, "expected 'list [PREFIX]', 'show NAME', 'create NAME [--partitions N]', "
 		                        "'retain NAME OPTION...', 'trim NAME --all' or 'remove NAME [--force]'");

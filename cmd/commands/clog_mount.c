@@ -122,8 +122,9 @@ static int take_words(struct mounted *mounted, int argc, char *argv[], struct cl
 	if (argc == optind)
 		return clog_refuse(err, "missing mount point");
 	if (argc - optind > 1)
-		return clog_refuse(err, "expected one mount point, but got '%s' and '%s'", argv[optind],
-		                   argv[optind + 1]);
+		return clog_refuse(err,
+		                   "expected one mount point, but got '%s' and '%s'; name the server with --server",
+		                   argv[optind], argv[optind + 1]);
 	mounted->options.folder = argv[optind];
 	if (mounted->auth.owner != geteuid() && !mounted->options.allow_other)
 		return clog_refuse(

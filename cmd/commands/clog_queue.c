@@ -130,8 +130,8 @@ static void compare_delivery(const struct remote *remote, const struct queue_pla
 	service_delivery_print(&plan->delivery, plan->dead_letter, wanted);
 	if (settings != 0)
 		fprintf(stderr,
-		        "clog: the existing reader has '%s' instead of '%s'; to change that, use 'clog reader "
-		        "delivery'\n",
+		        "clog: the existing reader has '%s' instead of '%s'; to change that, use 'clog reader delivery "
+		        "--change'\n",
 		        has, wanted);
 }
 
@@ -152,7 +152,7 @@ static void compare_retention(const struct remote *remote, const struct queue_pl
 		differences->names[differences->count++] = "retention";
 		fprintf(stderr,
 		        "clog: the existing log has the retention '%s' instead of '%s'; to change that, use 'clog "
-		        "retain'\n",
+		        "retain LOG --change'\n",
 		        has, wanted);
 	}
 	if (!reader->keep && (log.retain_bytes != 0 || log.retain_ns != 0))

@@ -22,7 +22,6 @@
 
 struct words {
 	struct target target;
-	const char *log; /* the operand; NULL: none */
 	enum record_text text;
 	bool as_text;
 	bool follow;
@@ -80,7 +79,10 @@ static int take_option(struct words *words, int found, char *const argv[], struc
 		words->from_told = true;
 		return numbers_read(optarg, UINT64_MAX - 1, &words->from)
 		               ? CLOG_OK
-		               : clog_refuse(err, "invalid offset '%s' for --from", optarg);
+		               : clog_refuse(err,
+		                             "invalid offset '%s' for --from: expected a number; for a time, use 'clog "
+		                             "read --since'",
+		                             optarg);
 	case OPTION_READ_COUNT:
 	case OPTION_TAIL_COUNT:
 		words->count_told = true;
@@ -121,9 +123,13 @@ static int take_operands(struct words *words, int count, char *const rest[], str
 {
 	const int logs = count > 0 && !numbers_is_range(rest[0]);
 	if (count > logs + 1)
-		return clog_refuse_extra(rest[logs + 1], err);
+		return clog_refuse(
+			err, "unexpected argument '%s'; name the log and then one range, as in 'clog read LOG 5..9'",
+			rest[logs + 1]);
+	if (logs > 0 && strchr(rest[0], '/') != NULL)
+		return clog_refuse(err, "invalid log name '%s'; give the name without a path, or use --reader LOG/NAME",
+		                   rest[0]);
 	words->range = count > logs ? rest[logs] : NULL;
-	words->log = logs > 0 ? rest[0] : NULL;
 	if (target_take_log(&words->target, logs, rest, err) != CLOG_OK)
 		return CLOG_USAGE;
 	return words->consume.reader != NULL ? target_name_reader(&words->target, &words->consume.reader, err)
@@ -221,13 +227,15 @@ static int check_read(const struct words *words, struct clog_error *err)
 		                        "compacted part of a log");
 	if (words->until_told && words->since_told && words->until_ns < words->since_ns)
 		return clog_refuse(err, "the --until time is earlier than the --since time");
+	const char *const log = words->target.log;
 	const int beginnings = (words->range != NULL) + words->since_told + (consume->reader != NULL);
 	if (beginnings > 1)
 		return clog_refuse(err, "specify only one starting point: OFFSET, --since or --reader");
 	if (beginnings == 0 && !words->until_told && !words->count_told && !words->kept)
 		return clog_refuse(err,
-		                   "missing OFFSET, --since or --reader; to read everything, run 'clog read %s%s0..'",
-		                   words->log != NULL ? words->log : "", words->log != NULL ? " " : "");
+		                   "missing OFFSET, --since or --reader; to read everything, run 'clog read %s%s0..', "
+		                   "or give a range such as 5..9",
+		                   log != NULL ? log : "", log != NULL ? " " : "");
 	return CLOG_OK;
 }
 

@@ -71,13 +71,19 @@ static int take_place(struct words *words, struct clog_error *err)
 		words->place = strcmp(value, "first") == 0 ? AT_FIRST : strcmp(value, "end") == 0 ? AT_END : AT_OFFSET;
 		valid = words->place != AT_OFFSET || numbers_read(value, UINT64_MAX - 1, &words->command.offset);
 	}
+	if (!valid && words->place == AT_OFFSET && value != NULL)
+		return clog_refuse(err, "invalid position '%.64s'; usage: clog reader %s %s", value, words->verb->word,
+		                   words->verb->usage);
 	return valid ? CLOG_OK : refuse_usage(words->verb->word, err);
 }
 
 static int take_flag(struct words *words, struct clog_error *err)
 {
 	const char *const value = words->arguments[0];
-	return parse_switch(value, strlen(value), &words->command.on) ? CLOG_OK : refuse_usage(words->verb->word, err);
+	return parse_switch(value, strlen(value), &words->command.on)
+	               ? CLOG_OK
+	               : clog_refuse(err, "invalid value '%.64s'; usage: clog reader %s %s", value, words->verb->word,
+	                             words->verb->usage);
 }
 
 static int switch_on(struct words *words, struct clog_error *err)
@@ -90,7 +96,8 @@ static int check_offsets(struct words *words, struct clog_error *err)
 {
 	for (int i = 0; i < words->count; i++)
 		if (!numbers_read(words->arguments[i], UINT64_MAX - 1, &words->command.offset))
-			return clog_refuse(err, "invalid offset '%.32s'", words->arguments[i]);
+			return clog_refuse(err, "invalid offset '%.32s': expected numbers after LOG/NAME",
+			                   words->arguments[i]);
 	return CLOG_OK;
 }
 
@@ -354,23 +361,17 @@ static const struct verb verbs[] = {
 /* clang-format on */
 #define VERBS_END (verbs + sizeof verbs / sizeof verbs[0])
 
-/* Sets a usage error that lists the forms of the verb `word`, or all verbs if it is unknown. */
+/* Sets a usage error that lists the forms of the verb `word`. */
 static int refuse_usage(const char *word, struct clog_error *err)
 {
-	char forms[256] = "", all[256] = "";
+	char forms[256] = "";
 	for (const struct verb *verb = verbs; verb < VERBS_END; verb++) {
-		if (verb == verbs || strcmp(verb->word, verb[-1].word) != 0)
-			snprintf(all + strlen(all), sizeof all - strlen(all), "%s%s",
-			         verb == verbs          ? ""
-			         : verb + 1 < VERBS_END ? ", "
-			                                : " or ",
-			         verb->word);
 		if (strcmp(verb->word, word) == 0)
 			snprintf(forms + strlen(forms), sizeof forms - strlen(forms), "%s%s %s",
 			         forms[0] != '\0' ? ", or " : "", word, verb->usage);
 	}
 	return forms[0] != '\0' ? clog_refuse(err, "usage: clog reader %s", forms)
-	                        : clog_refuse(err, "expected a subcommand: %s", all);
+	                        : clog_refuse(err, "the subcommand must come directly after 'reader'");
 }
 
 /* Finds the verb's form that fits the operands (at least one) and options. Returns false if none fits. */

@@ -202,7 +202,8 @@ static int recover(struct cluster_recovery *recovery, bool yes, bool force, stru
 	if (doubts.count == 0)
 		return finish(recovery, err);
 	clog_error_set(err, -EINVAL,
-	               "nothing was changed because of the warnings above; to recover anyway, use --yes --force");
+	               "nothing was changed because of the warnings above; try another member first. To recover anyway "
+	               "and lose those records, use --yes --force");
 	return CLOG_FAILED;
 }
 

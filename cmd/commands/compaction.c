@@ -92,9 +92,7 @@ static int explain(struct remote *remote, const struct service_command *command,
 {
 	const struct service_log log = remote_log(remote);
 	if (status == -EMEDIUMTYPE)
-		clog_error_set(err, status,
-		               "the log is not compacted; turn compaction on with 'clog retain %s --compact'",
-		               log.name);
+		remote_fail(remote, status, "nothing was changed", err);
 	else if (status == -EIO)
 		clog_error_set(err, status,
 		               "compaction stopped at offset %" PRIu64

@@ -2,6 +2,7 @@
 
 #include "cmd/tool/clog.h"
 #include "cmd/tool/output.h"
+#include "cmd/tool/usage.h"
 
 #include <string.h>
 
@@ -19,7 +20,7 @@ static int run_help(const struct target *target, int argc, char *argv[], struct 
 {
 	(void)target;
 	if (argc > 1 && find_page(argv[1], "") == NULL)
-		return clog_refuse_command(argv[1], err);
+		return usage_refuse_command(argv[1], err);
 	return help_print(argc - 1, argv + 1, err);
 }
 

@@ -147,7 +147,7 @@ static int take(struct jobs_source *source)
 	if (jobs > in_flight)
 		fprintf(stderr,
 		        "clog: --jobs is %" PRIu64 ", but the reader allows only %" PRIu32
-		        " at a time; raise its 'in_flight' setting with 'clog reader delivery'\n",
+		        " at a time; raise its 'in_flight' setting with 'clog reader delivery --change'\n",
 		        jobs, in_flight);
 	warn_of_kept(source);
 	const int status = jobs_run(source);

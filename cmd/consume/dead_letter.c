@@ -25,7 +25,7 @@ int jobs_check_dead_letter(const struct jobs_source *source)
 	else if (remote_log(&remote).compact)
 		fprintf(stderr,
 		        "clog: warning: the log '%s' is compacted, so each dead letter replaces earlier ones with the "
-		        "same key; use an ordinary log, or set dead_letter=LOG with 'clog reader delivery'\n",
+		        "same key; use an ordinary log, or set dead_letter=LOG with 'clog reader delivery --change'\n",
 		        source->dead_letter.log);
 	remote_close(&remote);
 	return status;

@@ -86,7 +86,9 @@ static _Noreturn void become_command(const struct watch *watch, char *const comm
 		sigprocmask(SIG_SETMASK, &watch->inherited_mask, NULL);
 		execvp(command[0], command);
 	}
-	clog_error_set(&err, -errno, "cannot run '%.200s': %s", command[0], strerror(errno));
+	clog_error_set(&err, -errno,
+	               "cannot run '%.200s': %s; check its path and mode, and use sh -c for a shell command",
+	               command[0], strerror(errno));
 	clog_say(&err);
 	_exit(err.code == -ENOENT ? NOT_FOUND : NOT_EXECUTABLE);
 }

@@ -120,8 +120,8 @@ static int explain_refusal(struct run *run, int rc, struct clog_error *err)
 	}
 	if (rc == -EPROTONOSUPPORT)
 		clog_error_set(err, rc,
-		               NOT_RUN
-		               ": locks need format level %u; upgrade all members, then run 'clog cluster raise'",
+		               NOT_RUN ": locks need format level %u; upgrade all members, then run 'clog cluster "
+		                       "raise', which rules out a downgrade",
 		               SERVICE_LOCKS_LEVEL);
 	else if (rc == -EACCES)
 		clog_error_set(err, rc,

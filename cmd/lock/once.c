@@ -68,7 +68,8 @@ bool once_prepare(struct once *once, struct remote *remote, const struct service
 	int rc = read_list(once, remote, lock);
 	if (rc == -EMEDIUMTYPE)
 		clog_error_set(err, rc,
-		               NOT_RUN ": --once needs a compacted log; create one with 'clog log create --compact'");
+		               NOT_RUN ": --once needs a compacted log; name one with --log, or create one with 'clog "
+		                       "log create NAME --compact'");
 	else if (rc == -EFBIG)
 		clog_error_set(err, rc, NOT_RUN ": the key has over %u bytes, so it is not a list of labels for --once",
 		               ONCE_LIST_MAX);

@@ -51,8 +51,6 @@ void clog_warn_of_amounts(const char *text);
 extern const char *clog_command;
 /* Says in err what is wrong with the words, and where help is unless it has advice. Gives CLOG_USAGE. */
 int clog_refuse(struct clog_error *err, const char *format, ...) __attribute__((format(printf, 2, 3)));
-/* Says in err that there is no such command, and names the nearest. Gives CLOG_USAGE. */
-int clog_refuse_command(const char *word, struct clog_error *err);
 /* Says in err that the command takes no further argument such as this one. Gives CLOG_USAGE. */
 int clog_refuse_extra(const char *word, struct clog_error *err);
 /* The same for a word that may have been meant as the log, where only --log can name one. */

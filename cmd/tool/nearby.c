@@ -139,8 +139,8 @@ void nearby_explain(struct clog_error *err)
 		               "that user, pass --server %u@local/%s",
 		               (unsigned)others[0].uid, others[0].name);
 	else
-		clog_error_set(
-			err, -ECONNREFUSED,
-			"no member is running on this machine, and nothing is listening on " TARGET_SERVERS
-			"; start clogd, or specify a server with --server, CLOG_SERVER or ~/.config/" TARGET_FILE);
+		clog_error_set(err, -ECONNREFUSED,
+		               "no member is running on this machine, and nothing is listening on " TARGET_SERVERS
+		               "; specify a server with --server, CLOG_SERVER or ~/.config/" TARGET_FILE
+		               ", or start clogd");
 }

@@ -45,14 +45,6 @@ int clog_refuse(struct clog_error *err, const char *format, ...)
 	return CLOG_USAGE;
 }
 
-int clog_refuse_command(const char *word, struct clog_error *err)
-{
-	char nearest[SUGGEST_SIZE];
-	if (suggest_command(word, nearest))
-		return clog_refuse(err, "unknown command '%s' (did you mean '%s'?)", word, nearest);
-	return clog_refuse(err, "unknown command '%s'", word);
-}
-
 void clog_warn_of_amounts(const char *text)
 {
 	struct clog_error warning;
@@ -62,15 +54,20 @@ void clog_warn_of_amounts(const char *text)
 
 int clog_refuse_option(int found, char *const argv[], struct clog_error *err)
 {
-	const char *const word = argv[optind - 1];
+	/* Within a word of several letters, getopt_long has not advanced optind yet. */
+	const char letter[] = {'-', (char)(optopt > 0 && optopt < 0x7f ? optopt : '?'), '\0'};
+	const char *const word = found == '?' && optopt != 0 && optopt < OPTION_NONE ? letter : argv[optind - 1];
 	char nearest[SUGGEST_SIZE];
 	if (found == ':')
-		clog_error_set(err, -EINVAL, "option %s needs a value", word);
+		clog_refuse(err, "option %s needs a value, as in %s %s", word, word,
+		            optopt > OPTION_NONE ? syntax_argument(optopt) : "10");
 	else if (found == SYNTAX_BAD_SWITCH)
 		clog_refuse(err, "invalid option '%s': " PARSE_SWITCH_EXPECTED, word);
 	else if (optopt > OPTION_NONE)
 		clog_refuse(err, "--%s does not take a value", syntax_name(optopt));
-	else if (optopt == 0 && suggest_option(clog_command, word, nearest))
+	else if (suggest_instead(clog_command, word) != NULL)
+		clog_refuse(err, "unknown option '%s'; %s", word, suggest_instead(clog_command, word));
+	else if (suggest_option(clog_command, word, nearest))
 		clog_refuse(err, "unknown option '%s' (did you mean %s?)", word, nearest);
 	else
 		clog_refuse(err, "unknown option '%s'", word);

@@ -16,6 +16,22 @@
 #define NOTICE_MS 600u /* after which it says that nothing listens yet */
 #define AGAIN_MS 50u   /* between attempts */
 
+static char log_name[SERVICE_LOG_NAME_SIZE];
+static bool quiet; /* clog has said that it waits, or has reached a server before */
+
+const char *remote_log_name(void)
+{
+	return log_name;
+}
+
+static void say_waiting(const char *cause)
+{
+	struct clog_error notice;
+	quiet = true;
+	clog_error_set(&notice, 0, "waiting up to %u seconds for a server: %s", CLIENT_DEADLINE_MS / 1000, cause);
+	clog_say(&notice);
+}
+
 static void take_ready(void *arg, int status, const char *sentence)
 {
 	struct remote *const remote = arg;
@@ -55,7 +71,11 @@ static int open_clients(struct remote *remote, const struct target *target, size
 		client_ready(remote->clients[i], take_ready, remote);
 	}
 	early_begin(remote, target);
-	while (remote->awaited > 0) {
+	for (const uint64_t notice_ms = uv_now(&remote->loop) + NOTICE_MS; remote->awaited > 0;) {
+		const char *const cause = client_sentence(remote->clients[0]);
+		if (!quiet && !target->patient && uv_now(&remote->loop) >= notice_ms && cause[0] != '\0' &&
+		    output_errors_are_for_people())
+			say_waiting(cause);
 		if (target->gives_up != NULL && target->gives_up())
 			return -ECANCELED;
 		uv_run(&remote->loop, UV_RUN_ONCE);
@@ -79,7 +99,9 @@ static int find_log(struct remote *remote, struct client *client, const char *na
 	const int status = remote_command(remote, &command);
 	*id = (uint32_t)command.id;
 	if (status == -ENOENT)
-		return clog_error_set(err, status, "no such log '%s'; see 'clog log list'", name);
+		return clog_error_set(err, status,
+		                      "no such log '%s'; see 'clog log list', or create it with 'clog log create'",
+		                      name);
 	if (status != 0)
 		clog_error_set(err, status, "cannot look up the log '%s': %s: %s", name, remote_meaning(status),
 		               client_sentence(client));
@@ -164,7 +186,7 @@ static void explain_absence(const struct target *target, struct clog_error *err)
 
 int remote_open(struct remote *remote, const struct target *target, size_t count, struct clog_error *err)
 {
-	static bool quiet; /* it has said that it waits, or has reached a server before */
+	snprintf(log_name, sizeof log_name, "%s", target->log != NULL ? target->log : "");
 	assert(count > 0 && count <= REMOTE_CLIENTS_MAX);
 	for (const uint64_t begin_ns = uv_hrtime();; uv_sleep(AGAIN_MS)) {
 		const uint64_t waited_ms = (uv_hrtime() - begin_ns) / 1000000;
@@ -177,12 +199,8 @@ int remote_open(struct remote *remote, const struct target *target, size_t count
 			return CLOG_FAILED;
 		}
 		if (waited_ms >= NOTICE_MS && !quiet) {
-			quiet = true;
 			explain_absence(target, err);
-			struct clog_error notice;
-			clog_error_set(&notice, 0, "waiting up to %u seconds for a server: %s",
-			               CLIENT_DEADLINE_MS / 1000, err->text);
-			clog_say(&notice);
+			say_waiting(err->text);
 		}
 		*err = (struct clog_error){0};
 	}
@@ -309,7 +327,9 @@ int remote_reader(struct remote *remote, const char *name, struct service_reader
 		return remote_fail(remote, status, "cannot list the readers", err);
 	if (name == NULL || service_reader_find(remote->service, remote->log, name, reader) == 0)
 		return CLOG_OK;
-	clog_error_set(err, -ENOENT, "the log '%s' has no reader '%s'; create it with 'clog reader create'",
+	clog_error_set(err, -ENOENT,
+	               "the log '%s' has no reader '%s'; name it as LOG/NAME from 'clog reader list --all', or create "
+	               "it with 'clog reader create'",
 	               remote_log(remote).name, name);
 	return CLOG_FAILED;
 }
@@ -340,28 +360,6 @@ int remote_seek(struct remote *remote, uint64_t time_ns, uint64_t *offset, struc
 		service_read_end(remote->service, &read);
 	}
 	return status == 0 ? CLOG_OK : remote_fail(remote, status, "cannot find the offset for the specified time", err);
-}
-
-int remote_explain_as(struct remote *remote, const struct service_command *command, int status, const char *what,
-                      struct clog_error *err)
-{
-	char text[SERVICE_REASON_SIZE];
-	/* Only the server knows which member is too old, and what is invalid. */
-	const char *const reason = status == -EPROTONOSUPPORT || status == -EINVAL
-	                                   ? client_sentence(remote->clients[0])
-	                                   : service_log_reason(remote->service, command, status, text);
-	if (reason == NULL)
-		return remote_fail(remote, status,
-		                   service_unknown(status) ? "the outcome is unknown (the change may still take effect)"
-		                                           : what,
-		                   err);
-	clog_error_set(err, status, "%s: %s", what, reason);
-	return CLOG_FAILED;
-}
-
-int remote_explain(struct remote *remote, const struct service_command *command, int status, struct clog_error *err)
-{
-	return remote_explain_as(remote, command, status, "nothing was changed", err);
 }
 
 static void on_read(struct service_read *read, void *arg)
@@ -440,61 +438,4 @@ int remote_change_key(struct remote *remote, struct service_key_change *change)
 	if (rc == SERVICE_PENDING)
 		remote_wait(remote, &done);
 	return rc < 0 ? rc : change->status;
-}
-
-const char *remote_meaning(int status)
-{
-	switch (status) {
-	case -EACCES:
-		return "permission denied";
-	case -EHOSTUNREACH:
-		return "timed out waiting for a server or a leader";
-	case -ETIMEDOUT:
-		return "the request timed out";
-	case -ECONNABORTED:
-		return "the connection was lost before the server answered";
-	case -ESHUTDOWN:
-		return "the server is shutting down, or its disk has failed";
-	case -EAGAIN:
-		return "too many requests in progress; try again";
-	case -EPROTONOSUPPORT:
-		return "this operation requires a newer version of clog";
-	case -EKEYEXPIRED:
-		return "this client's session with the server has expired";
-	case -EIDRM:
-		return "the log was removed";
-	case -EREMCHG:
-		return CLIENT_REPLACED_SENTENCE;
-	case -EIO:
-		return "the data on the server is corrupt (checksum mismatch)";
-	case -EDQUOT:
-		return "the log has reached its size cap; trim it, or raise the cap with 'clog retain --cap'";
-	case -ENODATA:
-		return "the log is compacted, so every record needs a key";
-	case -EDOM:
-	case -ERANGE:
-		return service_error(status)->message;
-	default:
-		return strerror(-status);
-	}
-}
-
-int remote_fail(const struct remote *remote, int status, const char *what, struct clog_error *err)
-{
-	const bool says_all = status == -EIDRM || status == -EREMCHG || status == -EDQUOT || status == -EDOM ||
-	                      status == -ERANGE;
-	const char *const sentence = says_all ? "" : client_sentence(remote->clients[0]);
-	/* Only a server gives these, so the sentence is about this call, and is more exact than the meaning. */
-	const bool from_server = status == -EPROTONOSUPPORT || status == -ESHUTDOWN || status == -EIO ||
-	                         status == -EUCLEAN || status == -ENOSPC;
-	const char *const meaning = remote_meaning(status);
-	/* After its own message for a cap, the server may name a reader that is to blame. */
-	const char *const cause = status == -EDQUOT ? strstr(client_sentence(remote->clients[0]), "; ") : NULL;
-	if (sentence[0] == '\0')
-		clog_error_set(err, status, "%s: %s%s", what, meaning, cause != NULL ? cause : "");
-	else if (from_server || strcasestr(sentence, meaning) != NULL)
-		clog_error_set(err, status, "%s: %s", what, sentence);
-	else
-		clog_error_set(err, status, "%s: %s: %s", what, meaning, sentence);
-	return CLOG_FAILED;
 }

@@ -40,6 +40,8 @@ struct remote {
  * here on: sockets give it too. Returns CLOG_OK, or another status with a sentence; then nothing is left open.
  * Where nothing listens it keeps trying for CLIENT_DEADLINE_MS, and says so on stderr within a second. */
 int remote_open(struct remote *remote, const struct target *target, size_t count, struct clog_error *err);
+/* The log that the last target of remote_open has named, for messages; "" if it has named none. */
+const char *remote_log_name(void);
 /* Runs the loop until *done. */
 void remote_wait(struct remote *remote, const bool *done);
 /* Closes a handle on the loop, and waits until its memory may go. */

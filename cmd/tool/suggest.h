@@ -6,7 +6,13 @@
 
 #define SUGGEST_SIZE 32u /* the longest word that is compared or suggested, including its NUL */
 
-/* Each function writes the closest word to `nearest`, and fails if none is close or the typed word is correct. */
+/* Whether the typed word is clog's word, or what other programs call the same thing. */
+bool suggest_means(const char *typed, const char *word);
+/* Returns what to do instead of typing a verb or an option that the command lacks, or NULL. The command "clog" stands
+ * for the first word. */
+const char *suggest_instead(const char *command, const char *typed);
+
+/* Each further function writes the closest word to `nearest`, and fails if none is close or the typed word is correct. */
 
 /* Suggests a command or, for a word that begins with a dash, an option that goes before the command. */
 bool suggest_command(const char *typed, char nearest[SUGGEST_SIZE]);

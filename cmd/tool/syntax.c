@@ -29,6 +29,7 @@ static const int rows[] = {
 #define OPERAND 1 /* getopt_long's result for a word that is not an option, if its short options begin with - */
 
 bool syntax_on;
+struct syntax_seen syntax_seen;
 
 static bool takes_amount(const char *argument)
 {
@@ -97,6 +98,10 @@ int syntax_next(enum syntax_command command, int argc, char *argv[])
 	while ((found = scan(command, argc, argv, ":")) == OPTION_NONE)
 		report_quiet = true;
 	take_value(found, argc, argv, &spare);
+	if (found > OPTION_NONE)
+		syntax_seen.given[found] = true;
+	syntax_seen.operands = argv + optind;
+	syntax_seen.count = found == -1 ? argc - optind : 0;
 	syntax_on = true;
 	if (is_switch(found) && optarg != NULL && !parse_switch(optarg, strlen(optarg), &syntax_on))
 		return SYNTAX_BAD_SWITCH;
@@ -108,4 +113,9 @@ int syntax_next(enum syntax_command command, int argc, char *argv[])
 const char *syntax_name(enum syntax_option option)
 {
 	return options[option].name;
+}
+
+const char *syntax_argument(enum syntax_option option)
+{
+	return options[option].argument;
 }

@@ -24,11 +24,20 @@ enum syntax_option {
 /* The value of the switch that syntax_next has just returned. */
 extern bool syntax_on;
 
+/* What syntax_next has found so far. The operands are known once it has returned -1. */
+extern struct syntax_seen {
+	bool given[OPTION_END];
+	char **operands;
+	int count;
+} syntax_seen;
+
 /* Calls getopt_long with the command's options; set optind to 0 before the first call. Returns the next option, whether
  * its name or its letter was used, or -1 after the last. For a wrong option it returns a code for clog_refuse_option.
  * It handles --quiet itself. */
 int syntax_next(enum syntax_command command, int argc, char *argv[]);
 /* Returns an option's long name without the dashes, or "" if it has only a letter. */
 const char *syntax_name(enum syntax_option option);
+/* Returns the placeholder for an option's value, such as TIME. */
+const char *syntax_argument(enum syntax_option option);
 
 #endif

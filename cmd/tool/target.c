@@ -20,6 +20,10 @@ static const char *const names[KEY_COUNT] = {
 #define COMMON(id, name, ...) "--" name,
 #include "cmd/tool/commands.def"
 };
+static const char *const arguments[KEY_COUNT] = {
+#define COMMON(id, name, argument, ...) argument,
+#include "cmd/tool/commands.def"
+};
 static const char *const variables[KEY_COUNT] = {
 #define COMMON(id, name, argument, variable, description) variable,
 #include "cmd/tool/commands.def"
@@ -54,10 +58,12 @@ static int take_words(const char *texts[KEY_COUNT], int *argc, char *argv[], str
 		if (key == QUIET && value == NULL)
 			value = "yes";
 		if (value == NULL && ++at == *argc)
-			return clog_error_set(err, -EINVAL, "option %s needs a value", names[key]);
+			return clog_error_set(err, -EINVAL, "option %s needs a value, as in %s %s", names[key],
+			                      names[key], arguments[key]);
 		texts[key] = value != NULL ? value : argv[at];
 		if (texts[key][0] == '\0')
-			return clog_error_set(err, -EINVAL, "the value of %s is empty", names[key]);
+			return clog_error_set(err, -EINVAL, "the value of %s is empty; give it one, or omit the option",
+			                      names[key]);
 	}
 	while (at < *argc)
 		argv[kept++] = argv[at++];

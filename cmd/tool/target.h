@@ -9,7 +9,7 @@
 
 struct clog_error;
 
-#define TARGET_SERVERS "127.0.0.1:8400" /* default */
+#define TARGET_SERVERS "127.0.0.1:" CLIENT_PORT /* default */
 #define TARGET_PORT 8400u
 #define TARGET_FILE "clog/config.yaml"   /* in $XDG_CONFIG_HOME */
 #define TARGET_FILE_SIZE_MAX (16u << 10) /* bytes */

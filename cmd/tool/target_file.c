@@ -1,6 +1,7 @@
 /* Reads the user's configuration file, a YAML mapping with the server and the credentials. */
 #include "cmd/tool/target.h"
 
+#include "base/channel/local.h"
 #include "base/error/error.h"
 
 #include <errno.h>
@@ -104,6 +105,17 @@ static int read_file(struct file *file, struct clog_error *err)
 	return rc < 0 ? rc : 0;
 }
 
+static bool are_local(const char *servers)
+{
+	char list[PATH_MAX];
+	struct local_address address;
+	snprintf(list, sizeof list, "%s", servers);
+	for (char *rest = list, *server; (server = strsep(&rest, ",")) != NULL;)
+		if (local_parse(server, &address, NULL) == 0)
+			return false;
+	return true;
+}
+
 int target_complete(struct target *target, target_lookup_cb lookup, void *arg, struct clog_error *err)
 {
 	static struct file file;
@@ -125,8 +137,8 @@ int target_complete(struct target *target, target_lookup_cb lookup, void *arg, s
 		target->servers = file.values[SERVER];
 		target->servers_told = true;
 	}
-	/* A local address has no port, and needs no credentials. */
-	const bool applies = !foreign && strchr(target->servers, ':') != NULL;
+	/* A local address needs no credentials. */
+	const bool applies = !foreign && !are_local(target->servers);
 	if (applies && target->tls_folder == NULL && file.values[TLS][0] != '\0')
 		target->tls_folder = file.values[TLS];
 	if (applies && target->token_file == NULL && file.values[TOKEN_FILE][0] != '\0')

@@ -60,7 +60,10 @@ static int explain(struct remote *remote, const struct service_topic_request *re
 		                           ? "the change may be incomplete (it is safe to run the command again)"
 		                           : "the request failed",
 		                   err);
-	return clog_fail(err, status, "%s%s", sentence, status == -ENOTEMPTY && !request->force ? " (--force)" : "");
+	return clog_fail(err, status, "%s%s", sentence,
+	                 status == -ENOTEMPTY && !request->force
+	                         ? "; if you do mean this topic, add --force, which deletes its records for good"
+	                         : "");
 }
 
 int topics_ask(struct remote *remote, const struct service_topic_request *request, json_t **answer,

@@ -145,8 +145,10 @@ static int convert(const struct civil *civil, const char *zone, uint64_t *time_n
 	long east_s = *zone == '\0' ? local_at(clock_s, civil->utc).tm_gmtoff : 0;
 	if (*zone != '\0' && !parse_zone(zone, clock_s, civil->utc, &east_s))
 		return clog_error_set(err, -EINVAL, "%s",
-		                      !civil->timed ? "expected a time of day as HH:MM, such as 09:00, or a time zone directly after the day"
-		                      : civil->utc ? FIXED_ZONES : ZONES);
+		                      !civil->timed ? "expected a time of day as HH:MM, such as 09:00, or a time zone "
+		                                      "directly after the day"
+		                      : civil->utc  ? FIXED_ZONES
+		                                    : ZONES);
 	if (date.tm_mon != civil->date.tm_mon || date.tm_mday != civil->date.tm_mday)
 		return clog_error_set(err, -EINVAL, "that date does not exist");
 	if (civil->day_s > DAY_S)
@@ -291,8 +293,8 @@ int when_explain(int rc, const char *text, size_t size, struct clog_error *err)
 {
 	/* Shell patterns for the text with a blank on either side. */
 	static const char *const notations[][2] = {
-		{"*[0-9]/*[0-9]/[0-9]*", DATES}, {" [0-9]*.[0-9][0-9].[0-9]*", DATES},
-		{"* [0-9][ap]m *", CLOCKS}, {"* [0-9] [ap]m *", CLOCKS},
+		{"*[0-9]/*[0-9]/[0-9]*", DATES},    {" [0-9]*.[0-9][0-9].[0-9]*", DATES},
+		{"* [0-9][ap]m *", CLOCKS},         {"* [0-9] [ap]m *", CLOCKS},
 		{"*[ .][0-9][0-9][ap]m *", CLOCKS}, {"*[ .][0-9][0-9] [ap]m *", CLOCKS},
 		{"*-*-*[0-9 ][ap]m *", CLOCKS},
 	};

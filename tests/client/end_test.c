@@ -212,7 +212,7 @@ static void wrong_options_are_told_of(void **state)
 	} wrong[] = {
 		{{.servers = ""}, -EINVAL, ""},
 		{{.servers = "a:1,"}, -EINVAL, ""},
-		{{.servers = "one"}, -EINVAL, "one"},
+		{{.servers = "8400"}, -EINVAL, "missing host"},
 		{{.servers = "one:0"}, -EINVAL, "one:0"},
 		{{.servers = "one:99999"}, -EINVAL, "99999"},
 		{{.servers = "a:1,a:2,a:3,a:4,a:5,a:6,a:7,a:8,a:9,a:10,a:11,a:12,a:13,a:14,a:15,a:16,a:17"},

@@ -57,8 +57,8 @@ class Words(ClogTest):
     def test_wrong_words_are_named(self):
         for sentence, *words in (
                 ("unknown command 'sing'", "sing"),
-                ("expected a subcommand: init, member, client, renew or install", "cert"),
-                ("subcommand: init, ", "cert", "sing"),
+                ("missing subcommand after 'clog cert': expected one of init, member, client, renew, install", "cert"),
+                ("'cert sing': expected one of init, ", "cert", "sing"),
                 ("at least one folder to renew", "cert", "renew", "ca"), ("missing DIR", "cert", "install"),
                 ("does not accept --cluster, --host", "cert", "renew", "ca", "n1", "--host", "h"),
                 ("--new-key works only with 'clog cert renew'", "cert", "install", "n1", "--new-key"),
@@ -77,7 +77,7 @@ class Words(ClogTest):
                 ("missing --host HOST", "cert", "member", "ca", "n1", "--out", "n1"),
                 ("--host works only with 'clog cert member'", "cert", "client", "ca", "c1", "--out=c1", "--host=h"),
                 ("--cluster works only with 'clog cert init'", "cert", "client", "ca", "c1", "--out=c1", "--cluster=x"),
-                ("expected 'list', ", "member"), ("expected 'list', ", "member", "list", "n1"),
+                ("expected one of list, ", "member"), ("unexpected argument 'n1'", "member", "list", "n1"),
                 ("expected voter, standby or spare", "member", "role", "n1", "king"),
                 ("invalid member name '../n1'", "member", "remove", "../n1"),
                 ("expected the name of one member", "transfer"),

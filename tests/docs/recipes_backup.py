@@ -32,6 +32,15 @@ class Cluster(machines.MachinesTest):
         self.assertEqual(admin.shell("clog --token-file ci.token read 0"), "hello\n")
         self.assertIn("3 records", admin.shell(job + "clog verify /mnt/backup/clog"))
 
+    def test_one_log_returns_to_a_running_cluster(self):
+        admin = self.machines["admin"]
+        self.found_cluster()
+        admin.shell("mkdir -p /mnt/backup; clog log create orders; seq 3 | clog append --log orders --lines --key k")
+        admin.shell("clog trim orders 1; clog backup /mnt/backup/clog; clog log remove orders --force")
+        self.follow("One log")
+        self.assertEqual(admin.shell("clog read orders-restored 0.."), "2\n3\n")
+        self.assertIn('"key_text":"k"', admin.shell("clog read orders-restored 0 --json --text"))
+
 
 if __name__ == "__main__":
     machines.main()

@@ -59,6 +59,7 @@ folders = {
     'clog_usage': 120,
     'early_refusals': 120,
     'input': 120,
+    'mistakes': 120,
     'local': 180,
     'refusals': 120,
   },

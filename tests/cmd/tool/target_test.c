@@ -106,9 +106,9 @@ static void a_value_that_is_missing_or_empty_is_named(void **state)
 {
 	(void)state;
 	assert_int_equal(TAKE("status", "--server"), -EINVAL);
-	assert_string_equal(err.text, "option --server needs a value");
+	assert_string_equal(err.text, "option --server needs a value, as in --server HOST[:PORT][,...]");
 	assert_int_equal(TAKE("--tls=", "status"), -EINVAL);
-	assert_string_equal(err.text, "the value of --tls is empty");
+	assert_string_equal(err.text, "the value of --tls is empty; give it one, or omit the option");
 }
 
 static void a_word_that_only_begins_like_one_is_left(void **state)

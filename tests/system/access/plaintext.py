@@ -103,7 +103,8 @@ class Plaintext(MemberTest):
                   "-X", "sasl.username=any", "-X", "sasl.password=" + token, feed=b"sasl\n")
         append = [clog(), "append", "--token-file", "token", "--server"]
         self.remote(*append, LISTED + ":8400", feed=b"by accident", status=1)
-        self.assertIn("use TLS, or specify the server as plaintext://", self.complaint)
+        self.assertIn("use TLS (--tls DIR), or, only on a trusted network, specify the server as plaintext://",
+                      self.complaint)
         self.remote(*append, f"plaintext://{LISTED}:8400", feed=b"token")
         return token
 

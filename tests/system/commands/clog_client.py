@@ -105,7 +105,7 @@ class Alone(ClientTest, MemberTest):
         environment = {**self.environment(), "CLOG_SERVER": ADDRESS}
         self.assertIn(b"leader   one\n", self.run_program([cluster.clog(), "status"], env=environment))
         self.assertIn(b"voter", self.run_program([cluster.clog(), "member", "list"], env=environment))
-        self.clog("status", target=("--server", "nonsense"), status=2)
+        self.clog("status", target=("--server", "non:sense"), status=2)
         self.clog("status", target=("--server", ADDRESS, "--tls", "/nowhere"), status=1)
         self.assertIn("/nowhere", self.complaint)
         authority = self.member.folder + "/ca"

@@ -69,7 +69,7 @@ class Current(LogsTest):
         self.assertRegex(self.clog("log", "list"), rb"\norders +1 +103 +10004  bytes=1000000 age=3600s\n")
         self.clog("--log", "orders", "retain", "--all", quiet=False)
         self.assertEqual(self.logs()["orders"][3:], [0, 0])
-        self.fails("log remove orders", "trim all its records first")
+        self.fails("log remove orders", "if you do mean 'orders', add --force")
         with self.begin("--log", "orders", "tail", "-fn1", stdout=subprocess.PIPE, stderr=subprocess.PIPE) as follower:
             follower.stdout.read(100)
             self.clog("--log", "orders", "append", feed=b"new\n")
@@ -87,7 +87,7 @@ class Current(LogsTest):
         self.fails("--log none append", "no such log 'none'")
         self.fails("--log orders trim 5", "past the end")
         for words, sentence in (("log create a/b", "1 to 255"), ("--log .a tail", "1 to 255"),
-                                ("log", "expected 'list"),
+                                ("log", "expected one of list"),
                                 ("log create status", "are reserved"),
                                 ("--log orders acl show", "does not accept --log"),
                                 ("trim", "or --all"), ("trim 1 --all", "or --all"), ("trim x y", "invalid offset"),

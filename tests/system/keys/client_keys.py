@@ -129,7 +129,7 @@ class Keys(LogsTest):
                 ("append --lines", "every record needs a key", 1),
                 ("trim --all", "keys would lose their current values", 1)):
             self.fails("--log cfg " + words, sentence, status)
-        self.fails("key get a", "'clog retain log --compact'")
+        self.fails("key get a", "name a compacted log instead of 'log' with --log")
         self.cfg("key put a", status=1)
         self.assertIn("stdin is empty", self.complaint)
         self.clog("--log", "cfg", "key", "rename", "b\nc", "a", "--no-replace", status=4)

@@ -241,7 +241,8 @@ class OneMember(Lockers, MemberTest):
         one, _ = self.start()
         unlock = [clog(), "--server", ADDRESS, "--log", "cfg", "key", "unlock", "k"]
         self.run_program(unlock, status=3)
-        self.assertEqual(self.complaint, "clog: cannot break the lock on 'k': nobody holds a lock on the key\n")
+        self.assertEqual(self.complaint, "clog: cannot break the lock on 'k': nobody holds a lock on the key; "
+                                         "see 'clog key locks --log cfg'\n")
         lock = one.take(pid=7, machine=b"web1")
         self.run_program([*unlock, "--pid", "8"], status=3)
         self.assertIn("no process with that pid holds a lock on the key", self.complaint)

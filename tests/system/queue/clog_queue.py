@@ -20,7 +20,7 @@ from wait import Deadline, until
 DELIVERY = "in_flight=16 timeout=5m retry=10s..10m attempts=15 dead_letter=mail-failed"
 COMPLETE = {"delivery": DELIVERY, "keep": "1", "retention": "age=3d"}
 NO_RETENTION = ("clog: the existing log has the retention 'all' instead of 'age=3d'; to change that, use "
-                "'clog retain'\n")
+                "'clog retain LOG --change'\n")
 EXPOSED = "without 'keep', the retention also deletes jobs that are not done"
 FAKETIME = "/usr/$LIB/faketime/libfaketimeMT.so.1"
 

@@ -77,7 +77,7 @@ class Readers(ReadersTest):
                                 ("reader remove x", "no reader 'x'"), ("read --reader x", "no reader 'x'"),
                                 (run + "true --dead-letter x", "no such log 'x'"), (run + "/nowhere", "cannot run")):
             self.fails(words, sentence)
-        for words, sentence in (("reader", "subcommand: list"), ("reader move r", "first"),
+        for words, sentence in (("reader", "one of list"), ("reader move r", "first"),
                                 ("reader keep r 2", "yes|no"),
                                 ("reader create a/b/c", "1 to 255"), ("read --since soon", "--since 'soon': "),
                                 ("read 0 --reader r", "only one starting point: OFFSET, --since or --reader"),
