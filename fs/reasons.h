@@ -7,6 +7,8 @@
 /* Compacting a log that is in use would make its writers fail, so the advice is a new one. */
 #define REASONS_NEW_LOG "for keys, create a log with mkdir, and write yes to its 'compact' before you store them"
 
+#define REASONS_RIGHTS "'acl' grants rights for each log, within the mount's --allow-other, --mode and --owner"
+
 enum reason_weight {
 	REASON_REFUSAL,
 	REASON_MISS, /* correct programs meet it too, such as a name that does not exist (refusals_miss) */

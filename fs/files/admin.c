@@ -25,6 +25,9 @@
 #define NOT_A_TEXT                                                                                                     \
 	"expected at most 511 bytes of text without NUL bytes; if the text is UTF-16, convert it to UTF-8"
 
+#define PAST_THE_END                                                                                                   \
+	"the offset is past the end of the log; check that you mean this log, and choose one up to its 'next'. "
+
 struct admin_command {
 	struct command command;
 	struct fs *fs;
@@ -46,8 +49,10 @@ static const char *reason_for(const struct admin_command *admin, int status, cha
 		return "this access list would revoke your own 'admin' right; use 'clog acl set --force' to set it "
 		       "anyway";
 	const char *const reason = service_member_reason(command->kind, status);
-	if (status == -EINVAL && (command->kind == SERVICE_TRIM || command->kind == SERVICE_MOVE_READER))
-		return "the offset is past the end of the log; read the log's 'next' file for the highest valid offset";
+	if (status == -EINVAL && command->kind == SERVICE_TRIM)
+		return PAST_THE_END "All records below the offset are deleted for good";
+	if (status == -EINVAL && command->kind == SERVICE_MOVE_READER)
+		return PAST_THE_END "The reader skips all records below the offset";
 	if (status == -ENOTEMPTY)
 		return "the log is not empty; to delete its records for good, run 'cat next > first' in its folder";
 	return reason != NULL ? reason : service_log_reason(admin->caller.service, command, status, text);

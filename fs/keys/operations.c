@@ -1,5 +1,6 @@
 /* operations: the file_ops of keys/ and of its files. fs/file.h lists the checks that come first. */
 #include "fs/keys/private.h"
+#include "fs/reasons.h"
 
 #include "fs/caller/inquiry.h"
 #include "fs/core/raw.h"
@@ -164,6 +165,18 @@ static void on_attr(struct fs *fs, fuse_req_t req, uint64_t id)
 	on_file_attr(fs, req, id, NULL);
 }
 
+/* A chmod must succeed for cp -p and editors. But its caller may believe that it has made a secret private. */
+static void warn_if_readable(struct fs *fs, fuse_req_t req, uint32_t log, mode_t wanted)
+{
+	const uint64_t folder = node_in(log, NODE_KEYS, 0);
+	char path[FS_PATH_SIZE];
+	if (fs->auth->closed || (access_mode(fs, NODE_KEY) & ~wanted & (S_IRGRP | S_IROTH)) == 0)
+		return;
+	logs_path(fs, folder, path);
+	refusals_warn(&fs->refusals, fuse_req_ctx(req)->uid, folder, path,
+	              "chmod does not make a key private; " REASONS_RIGHTS);
+}
+
 /* Modes, owners and times are accepted, and not stored. */
 static void on_setattr(struct fs *fs, fuse_req_t req, uint64_t id, const struct stat *attr, int set,
                        const struct fuse_file_info *info)
@@ -171,6 +184,8 @@ static void on_setattr(struct fs *fs, fuse_req_t req, uint64_t id, const struct 
 	struct key_node *const node = node_of(fs, req, id);
 	if (node == NULL)
 		return;
+	if (set & FUSE_SET_ATTR_MODE)
+		warn_if_readable(fs, req, node->state.log, attr->st_mode);
 	if (!(set & (FUSE_SET_ATTR_SIZE | FUSE_SET_ATTR_MTIME_NOW)))
 		names_reply_attr(fs, req, node, file_meant(fs, req, node, info));
 	else if (!(set & FUSE_SET_ATTR_SIZE))

@@ -127,7 +127,8 @@ const char *http_hint_method(const struct http_target *target, char hint[HTTP_HI
 		return add(hint,
 		           "a single record cannot be changed or deleted; read it with GET, or append a new one with "
 		           "POST /v1/logs/{log}/lines");
-	return add(hint, "use one of %s (curl -X METHOD). %s", allows, scopes[target->route->scope].basics);
+	return add(hint, "%s. On this path, use one of %s (curl -X METHOD)", scopes[target->route->scope].basics,
+	           allows);
 }
 
 const char *http_hint_usage(const struct http_target *target, char hint[HTTP_HINT_SIZE])

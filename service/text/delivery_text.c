@@ -80,7 +80,10 @@ static int read_time(const struct service_delivery_field *field, struct span val
 	if (is_word(value, "none") || is_word(value, "0"))
 		return 0;
 	if (service_parse_time(value.at, value.size, &time_ns, &reason) != 0)
-		return clog_error_set(err, -EINVAL, "invalid value for '%s': %s", field->key, reason.text);
+		return clog_error_set(err, -EINVAL, "invalid value for '%s': %s%s", field->key, reason.text,
+		                      strcmp(field->key, "retry") == 0
+		                              ? " ('retry' is the pause; 'attempts' is the number of tries)"
+		                              : "");
 	if (time_ns != 0 && time_ns < SERVICE_DELIVERY_TIME_MIN_NS)
 		return clog_error_set(err, -EINVAL, "%s must be at least 1ms", field->key);
 	service_delivery_set(delivery, field, time_ns);

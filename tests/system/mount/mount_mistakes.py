@@ -30,6 +30,9 @@ MISTAKES = [
     ("ln -s orders o", "o: cannot create links", ""),
     ("mkfifo orders/p", "orders/p: cannot create pipes", ""),
     ("chmod 777 orders", "orders: cannot change the mode.*--mode", ""),
+    ("echo 99 > orders/first", "orders/first: the offset is past the end .*deleted for good", ""),
+    ("truncate -s 0 orders/stream", "orders/stream: this file is read-only; .*for good.*'first'", ""),
+    ("echo retry=3 > orders/readers/r/delivery", "orders/readers/r/delivery: .*'attempts' is the number", ""),
     ("echo 7 > orders/next", "orders/next: this file is read-only; only appends", ""),
     ("cat orders/records/0", "orders/records/0: the record was trimmed; .*'first'",
      "cat orders/records/$(cat orders/first)"),
@@ -118,6 +121,13 @@ class Denials(Mounts):
 
     def new_member(self, name="one", *options):
         return super().new_member(name, "--allow-other", "--mode", "0666")
+
+    def test_a_chmod_that_would_hide_a_key_gets_a_warning(self):
+        self.sh("echo yes > $L/compact; echo x > $L/keys/secret; chmod 644 $L/keys/secret")
+        self.assertEqual(self.errors(), [])
+        self.sh("chmod 600 $L/keys/secret; chmod 640 $L/keys/secret")
+        (line,) = self.errors()
+        self.assertRegex(line, "^log/keys: chmod does not make a key private; 'acl'")
 
     def test_a_denial_names_the_right_even_to_a_user_without_any(self):
         os.chmod(self.member.folder, 0o755)
