@@ -151,7 +151,7 @@ static void who_does_not_want_to_wait_is_refused(void **state)
 	m->fake->full = 1;
 	assert_int_equal(ERRNO(write(fd, "x", 1)), EAGAIN);
 	assert_false(m->fake->ready_asked);
-	assert_true(errors_have(m, "/append: too many requests in progress\n"));
+	assert_true(errors_have(m, "/append: too many requests in progress; try again\n"));
 	assert_int_equal(write(fd, "x", 1), 1);
 	/* What counts is the flag at the time of the write. */
 	assert_int_equal(fcntl(fd, F_SETFL, 0), 0);

@@ -71,7 +71,7 @@ folders = {
     'member_pools': 180,
     'memory': 180,
     'memory_full': 240,
-    'mistakes': 120,
+    'server_mistakes': 120,
     'notify': 120,
     'plain_user': 120,
     'refused': 120,

@@ -3,6 +3,7 @@
 
 #include "fs/caller/inquiry.h"
 #include "fs/core/raw.h"
+#include "fs/file.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -98,6 +99,7 @@ static int setup(void **state)
 	(void)state;
 	memset(&fs, 0, sizeof fs);
 	fs.auth = &policy;
+	fs.ops = file_table;
 	for (struct slot *slot = slots; slot < slots + REQUESTS; slot++)
 		*slot = (struct slot){.answer = UNANSWERED};
 	parks = false;
