@@ -9,6 +9,7 @@
 #include <string.h>
 
 #define NO_PATH "*: No[ t]*directory"
+#define NEW_TOKEN "check --token-file; an administrator can make a new token with 'clog token create'"
 #define CREDENTIALS "pass --tls DIR with a folder from 'clog cert client', such as admin/"
 
 /* The first row that matches applies. An errno is too coarse for this, and older servers must match too. */
@@ -28,7 +29,8 @@ static const struct row {
          "use a token with that right: an administrator can make one with 'clog token create NAME --grant RIGHT'"},
 	{"*", "* lacks the right*", "ask an administrator for that right ('clog help acl'), or use other credentials"},
 	{"*", "* has no right*", "ask an administrator for a rule ('clog help acl'), or use other credentials"},
-	{"*", "*: the token *", "check --token-file; an administrator can make a new token with 'clog token create'"},
+	{"*", "*: the token *", NEW_TOKEN},
+	{"*", "*: invalid token: *", NEW_TOKEN},
 	{"*", "*no matching clogd*", "check the member's name, or pass --server HOST:PORT"},
 	{"*", "*connection refused",
          "check that clogd is running there, and that --server is the address of its --grpc"},

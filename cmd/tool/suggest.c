@@ -112,7 +112,7 @@ static const struct {
 	{"log topic", "read cat tail consume", "use 'clog tail LOG' or 'clog read LOG 0..'"},
 	{"log", "trim truncate clear purge retain retention config", "see 'clog help trim' and 'clog help retain'"},
 	{"log topic", "rename mv move copy cp",
-         "create the new log, then use 'clog read OLD 0.. --json | clog append --log NEW --json'"},
+         "create the new log, then use 'clog read OLD --kept --json | clog append --log NEW --json'"},
 	{"log topic", "--age --bytes --cap --retention --ttl",
          "create it first, then set limits as in 'clog retain LOG --age 7d' or 'clog topic retain'"},
 	{"log", "--partitions", "use 'clog topic create NAME --partitions N'"},

@@ -9,7 +9,7 @@ from machines import until
 class Cluster(machines.MachinesTest):
     page = "docs/operate/backup.md"
 
-    def test_the_hourly_backup_restores_three_members(self):
+    def test_the_hourly_backup_restores_three_members_or_one_log(self):
         admin, first = self.machines["admin"], self.machines["n1"]
         self.found_cluster()
         admin.shell("mkdir -p /mnt/backup /etc/cron.d; clog token create ci --grant consume --out ci.token")
@@ -32,10 +32,7 @@ class Cluster(machines.MachinesTest):
         self.assertEqual(admin.shell("clog --token-file ci.token read 0"), "hello\n")
         self.assertIn("3 records", admin.shell(job + "clog verify /mnt/backup/clog"))
 
-    def test_one_log_returns_to_a_running_cluster(self):
-        admin = self.machines["admin"]
-        self.found_cluster()
-        admin.shell("mkdir -p /mnt/backup; clog log create orders; seq 3 | clog append --log orders --lines --key k")
+        admin.shell("clog log create orders; seq 3 | clog append --log orders --lines --key k")
         admin.shell("clog trim orders 1; clog backup /mnt/backup/clog; clog log remove orders --force")
         self.follow("One log")
         self.assertEqual(admin.shell("clog read orders-restored 0.."), "2\n3\n")

@@ -95,6 +95,7 @@ token create t --grant read | 1 | already exists | another name
 token create u --grant read --out token | 1 | already exists | another path
 --token-file token append | 1 | lacks the right | --grant
 --token-file none status | 1 | No such file | contains the token
+--token-file old status | 1 | was revoked | clog token create
 --tls none status | 1 | No such file | clog cert client
 --tls admin status | 1 | does not use TLS | check --server
 --server 8400 status | 2 | missing host | localhost:8400
@@ -121,7 +122,7 @@ class Mistakes(AllInterfacesTest):
     def test_each_message_has_the_cause_and_the_next_step(self):
         for words in ("log create orders", "append --log orders --lines", "trim orders 1", "reader create orders/r",
                       "log create cfg --compact", "key put a 1 --log cfg", "token create t --grant read --out token",
-                      "cluster init first"):
+                      "token create old --grant read --out old", "token revoke old", "cluster init first"):
             self.clog(*words.split(), feed=b"a\nb\nc\n")
         before = self.clog("log", "list", "--json")
         advised = set()

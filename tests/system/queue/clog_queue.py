@@ -88,11 +88,11 @@ class Creating(AloneTest):
                              ("mail --keep no --age 1h --delay 1h", "shorter than --age"),
                              ("mail/a --reader b", "conflicting"), ("mail/", "a reader name"), ("/a", "is empty"),
                              ("mail/a/b", "a reader name"), ("status", "reserved"), ("m" * 256, "255"),
-                             ("m" * 249, "--dead-letter"), ("", "expected"), ("a b", "expected"),
+                             ("m" * 249, "--dead-letter"), ("", "missing LOG"), ("a b", "unexpected argument"),
                              ("a --log b", "--log")):
             self.clog("queue", "create", *shlex.split(words), status=2)
             self.assertIn(cause, self.complaint, words)
-        self.fails("queue list --age 1d", "expected", 2)
+        self.fails("queue list --age 1d", "does not accept --age", 2)
         self.assertEqual(list(self.logs()), ["log"])
 
     def test_the_longest_names_the_default_log_and_a_partition(self):
@@ -101,7 +101,7 @@ class Creating(AloneTest):
             self.assertEqual(self.create(words), [])
         self.assertEqual(self.settings(log, reader), COMPLETE | {"delivery": DELIVERY.replace("mail-failed", dead)})
         self.assertEqual(self.create(f"{log} --dead-letter {'e' * 255}"), ["dead_letter"])
-        self.assertRegex(self.complaint, f"{dead}.*{'e' * 255}.*delivery'\n$")
+        self.assertRegex(self.complaint, f"{dead}.*{'e' * 255}.*delivery --change'\n$")
         self.assertEqual(self.create("log"), ["retention"])
         self.assertEqual(list(self.queues()), [f"{log}/{reader}", "log/workers", "m" * 248 + "/workers", "t@1/workers"])
 
