@@ -106,7 +106,7 @@ static const struct row {
          "only logs, readers and keys can; to get rid of the mount, run umount"},
 	{EPERM, OP(WRITE), NODE_CLAIM, "a record must come in a single write",
          "check whether the first write was appended, and create the next offset for more"},
-	{EPERM, MAKE, NODE_RECORDS, "cannot create this in records/",
+	{EPERM, MAKE, NODE_RECORDS, "cannot create this in records/, and records cannot be edited",
          "write to the log's 'append'. To insist on an offset, create the number in 'next' exclusively (set -C)"},
 	{EPERM, ANY, NODE_RECORDS, "records cannot be changed or renamed",
          "write a new one to the log's 'append', or use keys/ for values that change"},

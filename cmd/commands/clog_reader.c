@@ -15,6 +15,7 @@
 #include "cmd/tool/topics.h"
 #include "service/text/reader_text.h"
 
+#include <ctype.h>
 #include <inttypes.h>
 #include <limits.h>
 #include <stdio.h>
@@ -428,6 +429,17 @@ static int take_words(struct words *words, int argc, char *argv[], struct clog_e
 	return words->verb->parse != NULL ? words->verb->parse(words, err) : CLOG_OK;
 }
 
+/* The refused words may have been meant as LOG NAME. Correcting anything else would act on the default log. */
+static void suggest_slash(struct clog_error *err)
+{
+	char **const rest = syntax_seen.operands;
+	const struct clog_error said = *err;
+	if (syntax_seen.count > 2 && strchr(rest[1], '/') == NULL && isalpha((unsigned char)rest[2][0]) &&
+	    strchr(rest[2], '=') == NULL && strcmp(rest[0], "list") != 0)
+		clog_error_set(err, said.code, "%s; if '%s' is the log, write %s/%s", said.text, rest[1], rest[1],
+		               rest[2]);
+}
+
 static int carry_out(struct remote *remote, struct words *words, struct clog_error *err)
 {
 	struct service_command *command = &words->command;
@@ -453,6 +465,8 @@ int clog_reader(const struct target *target, int argc, char *argv[], struct clog
 	struct remote remote;
 	int status = take_words(&words, argc, argv, err);
 	struct target opened = words.target;
+	if (status == CLOG_USAGE && !opened.log_told)
+		suggest_slash(err);
 	if (status == CLOG_OK && words.all && opened.log_told)
 		status = clog_refuse(err, "--all cannot be used together with a log name");
 	if (words.all)

@@ -10,6 +10,7 @@
 #define RETENTION "retention is set for each log: see 'clog help retain'"
 #define CERTIFICATES "set the option 'tls' to the folder with ca.pem, cert.pem and key.pem"
 #define MEMBERS "set the option 'peer' to this member's HOST:PORT, and 'join' to those of the others"
+#define STOP "to stop clogd, unmount its folder or send it SIGTERM"
 #define BACKGROUND "clogd stays in the foreground unless you pass --background"
 
 /* How other servers' options begin, and what to do in clog. */
@@ -18,7 +19,7 @@ static const char *const foreign[][2] = {
 	{"addr", LISTENERS},     {"ret", RETENTION},         {"cert", CERTIFICATES}, {"tls-c", CERTIFICATES},
 	{"tls-k", CERTIFICATES}, {"ssl", CERTIFICATES},      {"peers", MEMBERS},     {"cluster", MEMBERS},
 	{"members", MEMBERS},    {"seed", MEMBERS},          {"replica", MEMBERS},   {"daemon", BACKGROUND},
-	{"detach", BACKGROUND},  {"foreground", BACKGROUND},
+	{"detach", BACKGROUND},  {"foreground", BACKGROUND}, {"stop", STOP},
 };
 
 static bool same(char typed, char letter)
@@ -65,8 +66,10 @@ const char *guess_option(const char *typed, const char *dashes, const char *othe
 	return best > 0 ? advice : otherwise;
 }
 
-const char *guess_argument(const char *before)
+const char *guess_argument(const char *word, const char *before)
 {
+	if (strcmp(word, "stop") == 0 || strcmp(word, "restart") == 0)
+		return STOP;
 	if (before[0] == '-' && strchr(before, '=') == NULL)
 		return "check whether an earlier option lacks its value, and write a switch as --NAME or --NAME=no";
 	return "clogd takes only options with one value each, as in '--data DIR --join A,B'; commands belong to 'clog'";

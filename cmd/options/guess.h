@@ -9,6 +9,6 @@
 const char *guess_option(const char *typed, const char *dashes, const char *otherwise, char advice[GUESS_SIZE]);
 
 /* Returns advice for an argument that is no option, given the word before it. */
-const char *guess_argument(const char *before);
+const char *guess_argument(const char *word, const char *before);
 
 #endif

@@ -288,7 +288,7 @@ static int take_arguments(struct source *source, struct options *options, int ar
 	}
 	if (optind < argc)
 		return clog_error_set(err, -EINVAL, "unexpected argument '%s'; %s", argv[optind],
-		                      guess_argument(argv[optind - 1]));
+		                      guess_argument(argv[optind], argv[optind - 1]));
 	return 0;
 }
 

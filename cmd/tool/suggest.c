@@ -98,7 +98,8 @@ static const struct {
 	const char *words;
 	const char *instead;
 } habits[] = {
-	{"clog", "start serve server run daemon stop restart", "the server is a separate program: see 'clogd --help'"},
+	{"clog", "start serve server run daemon", "the server is a separate program: see 'clogd --help'"},
+	{"clog", "stop restart shutdown", "to stop clogd, unmount its folder or send it SIGTERM"},
 	{"clog", "umount unmount", "run 'umount DIR' or 'fusermount3 -u DIR'"},
 	{"clog", "login connect config",
          "put 'server' and 'tls' into ~/.config/clog/config.yaml; see 'clog help options'"},
@@ -115,6 +116,8 @@ static const struct {
          "create the new log, then use 'clog read OLD --kept --json | clog append --log NEW --json'"},
 	{"log topic", "--age --bytes --cap --retention --ttl",
          "create it first, then set limits as in 'clog retain LOG --age 7d' or 'clog topic retain'"},
+	{"trim", "--age --bytes --size --days --older-than --before --until --since --keep",
+         "to delete by age or size, set a retention, as in 'clog retain LOG --age 7d'"},
 	{"log", "--partitions", "use 'clog topic create NAME --partitions N'"},
 	{"log topic", "--replication-factor --replicas", "omit it: every voter stores every log"},
 	{"queue reader", "pop take work worker consume read next ack",

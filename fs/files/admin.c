@@ -53,6 +53,11 @@ static const char *reason_for(const struct admin_command *admin, int status, cha
 		return PAST_THE_END "All records below the offset are deleted for good";
 	if (status == -EINVAL && command->kind == SERVICE_MOVE_READER)
 		return PAST_THE_END "The reader skips all records below the offset";
+	struct service_log log;
+	if (status == -ENOTEMPTY && service_log(admin->caller.service, command->log, &log) == 0 &&
+	    service_log_spares_keys(&log))
+		return "the log is not empty; to delete its keys for good, run 'echo no > compact; cat next > first' "
+		       "in its folder";
 	if (status == -ENOTEMPTY)
 		return "the log is not empty; to delete its records for good, run 'cat next > first' in its folder";
 	return reason != NULL ? reason : service_log_reason(admin->caller.service, command, status, text);

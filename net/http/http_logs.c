@@ -31,6 +31,9 @@ static void refuse(struct http_request *request, int status)
 	if (status == -ENOENT)
 		http_answer_advice(request, 404, NULL, status, sentence,
 		                   "list the logs with GET /v1/logs, or create one with PUT /v1/logs/NAME");
+	else if (status == -EIDRM && request->target.has_id)
+		http_answer_error(request, status,
+		                  "the log was removed, or never had this id; 'id' identifies the log, not a record");
 	else
 		http_answer_error(request, status, NULL);
 }

@@ -147,7 +147,7 @@ class Keys(member.MemberTest):
         self.member.options = ("--jwt-keys", self.keys)
         self.member.launch()
         self.assertEqual(self.member.ended(), 1)
-        self.assert_told(self.member, f"clogd: {self.keys}/k.pem: contains no public key in PEM format; --jwt-keys needs")
+        self.assert_told(self.member, f"clogd: {self.keys}/k.pem: contains no public key in PEM format; --jwt-keys")
 
     def produce(self, token):
         """Appends over gRPC by a token. Gives the status' name."""

@@ -57,8 +57,10 @@ read orders --from-beginning | 2 | unknown option | 0..
 read --log orders | 2 | missing OFFSET | 'clog read orders 0..'
 read orders 1 3 | 2 | unexpected argument '3' | 5..9
 read orders/r | 2 | invalid log name | --reader LOG/NAME
-reader create orders r | 2 | invalid position 'r' | [LOG/]NAME
-reader pause orders r | 2 | unexpected argument 'r' | [LOG/]NAME
+reader create orders r | 2 | invalid position 'r' | write orders/r
+trim orders --age 7d | 2 | unknown option | clog retain LOG --age
+stop | 2 | unknown command | SIGTERM
+reader pause orders r | 2 | unexpected argument 'r' | write orders/r
 reader delivery orders/r --timeout 5m | 2 | unknown option | --change timeout=5m
 key put cfg a b | 2 | unexpected argument 'b' | --log
 key lock a true | 2 | missing '--' | -- COMMAND

@@ -79,6 +79,7 @@ CURL = [
 ]
 CLOGD = [
     ("start", "argument 'start'", "--data DIR"),
+    ("stop", "argument 'stop'", "SIGTERM"),
     ("-data new", "option '-data'", "mean '--data'?"),
     ("--data-dir new", "option '--data-dir'", "mean '--data'?"),
     ("--data new --muont m", "option '--muont'", "mean '--mount'?"),

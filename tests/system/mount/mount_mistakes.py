@@ -66,6 +66,8 @@ MISTAKES = [
     ("echo ok > orders/readers/r/take", "orders/readers/r/take: nothing to acknowledge; .*<> FILE",
      "{ cat && echo ok >&0; } <> orders/readers/r/take"),
     ("{ cat; echo retry >&0; echo ok >&0; } <> orders/readers/r/take", "orders/readers/r/take: .*has its answer", ""),
+    ("rmdir cfg", "cfg: the log is not empty; .*keys for good, run 'echo no > compact; cat next > first'",
+     "(cd cfg; echo no > compact; cat next > first); rmdir cfg"),
     ("mkdir cluster/two", "cluster/two: cannot create anything in cluster/; .*--join", ""),
     ("echo leader > cluster/one/state", "cluster/one/state: this file is read-only; .*'role'", ""),
     ("mkdir gone; exec 3> gone/append; rmdir gone; echo x >&3", r"\?/append: the log .*was removed; open", ""),
