@@ -18,6 +18,7 @@
 
 #define READ_ONLY "this file is read-only"
 #define JOBS "the reader's 'waiting' and 'holders' list the offsets of its jobs"
+#define ADDS "'>' replaces all the settings, so use '>>' to change only some"
 #define NEXT "the log's 'next' has the only offset that can be created"
 #define TRIM "to delete all records below an offset for good, write it to the log's 'first'"
 #define LOG_FILES                                                                                                      \
@@ -187,11 +188,13 @@ static const struct row {
 	{EIDRM, ANY, ANY_FILE, "the log or reader was removed", "open the file again by its full path"},
 	{EMSGSIZE, ANY, NODE_KEYS, NULL, "compress the value, or spread it over several keys"},
 	{EMSGSIZE, ANY, NODE_LINES, NULL, "shorten the line, or mount with --long-lines split"},
-	{EMSGSIZE, ANY, NODE_LOG, NULL, "write smaller pieces, or write text to 'lines'"},
+	{EMSGSIZE, ANY, NODE_LOG, NULL, "write smaller pieces, or write many lines to 'lines'"},
 	{EFBIG, ANY, ANY_FILE, "the write exceeds the program's file size limit", "raise 'ulimit -f'"},
 	{EEXIST, ANY, NODE_RECORDS, NULL, NEXT},
 	{EINVAL, ANY, NODE_READER_SKIP, NULL, JOBS},
 	{EINVAL, ANY, NODE_READER_WAKE, NULL, JOBS},
+	{EINVAL, ANY, NODE_RETENTION, NULL, "bytes= and age= delete old records, and cap= refuses new ones. " ADDS},
+	{EINVAL, ANY, NODE_READER_DELIVERY, NULL, ADDS},
 	{ENXIO, ANY, ANY_FILE, NULL, NEXT},
 	{EIO, ~READ, NODE_LINES, "an unfinished line was lost in a crash or a failed write",
          "open the file again, and repeat that line"},

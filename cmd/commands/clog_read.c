@@ -214,8 +214,10 @@ static int print_range(struct remote *remote, struct words *words, uint64_t firs
 static int check_read(const struct words *words, struct clog_error *err)
 {
 	const struct consume_options *const consume = &words->consume;
-	if (consume->command != NULL && (consume->reader == NULL || words->text != RECORD_TEXT_BYTES))
-		return clog_refuse(err, "--exec needs --reader and cannot be used with --offsets or --json");
+	if (consume->command != NULL && consume->reader == NULL)
+		return clog_refuse(err, "--exec needs --reader LOG/NAME; 'clog reader list --all' shows the readers");
+	if (consume->command != NULL && words->text != RECORD_TEXT_BYTES)
+		return clog_refuse(err, "--exec cannot be used with --offsets or --json");
 	if (consume->command == NULL && (consume->jobs != 0 || consume->attempts != 0 || consume->dead_letter != NULL))
 		return clog_refuse(err, "--jobs, --attempts and --dead-letter need --exec");
 	if (consume->command != NULL && words->count_told)

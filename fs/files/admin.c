@@ -32,6 +32,7 @@ struct admin_command {
 	struct command command;
 	struct fs *fs;
 	struct gate_caller caller;
+	uint64_t node;                     /* that is written to, or 0 */
 	size_t size;                       /* of the write; 0 where it is none */
 	char file[FS_PATH_SIZE];           /* for the events */
 	char text[ADMIN_TEXT_SIZE];
@@ -46,8 +47,8 @@ static const char *reason_for(const struct admin_command *admin, int status, cha
 	const struct service_command *command = &admin->command.command;
 	/* What is wrong with a list itself is found before it is given to the service. */
 	if (command->kind == SERVICE_SET && status == -EINVAL)
-		return "this access list would revoke your own 'admin' right; use 'clog acl set --force' to set it "
-		       "anyway";
+		return "this access list would revoke your own 'admin' right; add a rule for yourself, or lock "
+		       "yourself out with 'clog acl set --force'";
 	const char *const reason = service_member_reason(command->kind, status);
 	if (status == -EINVAL && command->kind == SERVICE_TRIM)
 		return PAST_THE_END "All records below the offset are deleted for good";
@@ -65,7 +66,7 @@ static const char *reason_for(const struct admin_command *admin, int status, cha
 
 static void note_refusal(const struct admin_command *admin, int status, const char *reason)
 {
-	explain_note(admin->fs, admin->caller.principal.uid, 0, admin->file, status == -ENOENT ? 0 : status,
+	explain_note(admin->fs, admin->caller.principal.uid, admin->node, admin->file, status == -ENOENT ? 0 : status,
 	             reason != NULL ? reason : submit_reason(status));
 }
 
@@ -337,6 +338,7 @@ static int compose(struct fs *fs, const struct write *write, const char *data, s
 	if (admin == NULL)
 		return -ENOMEM;
 	logs_path(fs, write->node, admin->file);
+	admin->node = write->node;
 	admin->command.command.log = node_log(&fs->keep, write->node);
 	bool text = take_text(data, size, admin->text);
 	char words[ADMIN_TEXT_SIZE];

@@ -147,6 +147,6 @@ const char *http_hint_usage(const struct http_target *target, char hint[HTTP_HIN
 		add(hint, "; query parameters: %s", route->query);
 	add(hint, "; body: %s", body);
 	if (route->handler == http_range_run)
-		add(hint, ". To wait for new records, GET /tail instead");
+		add(hint, ". To wait for new records, GET /v1/logs/{log}/tail instead");
 	return route->body == HTTP_BODY_BOOK ? add(hint, ". %s", scopes[route->scope].basics) : hint;
 }

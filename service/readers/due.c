@@ -3,6 +3,7 @@
 #include "base/error/error.h"
 #include "service/service.h"
 #include "service/text/reader_text.h"
+#include "service/text/when.h"
 
 #include <ctype.h>
 #include <errno.h>
@@ -74,7 +75,8 @@ static int parse(struct service_due *due, const char *text, size_t size, uint64_
 	if (copy[0] == '+' || strncasecmp(copy, "in ", strlen("in ")) == 0)
 		return parse_duration(due, copy + (copy[0] == '+' ? 1 : strlen("in ")), err);
 	if (is_number && digits < SECONDS_DIGITS && (digits != DATE_DIGITS || digits != size))
-		return clog_error_set(err, -EINVAL, "the duration needs a unit, as in 30s or 10m");
+		return when_explain(clog_error_set(err, -EINVAL, "the duration needs a unit, as in 30s or 10m"), text,
+		                    size, err);
 	/* Text that starts with digits, but is no date, time of day, age or plain number, is a duration. */
 	if (digits > 0 && !is_number && !is_age(copy) && strchr("-:", copy[digits]) == NULL &&
 	    (digits != DATE_DIGITS || toupper((unsigned char)copy[digits]) != 'T'))

@@ -13,7 +13,7 @@
 #include <string.h>
 
 #define PATH_SIZE (SERVICE_LOG_NAME_SIZE + 24)
-#define OWN_JSON "to store plain JSON as it is, POST it to /v1/logs/NAME/lines or /v1/lines"
+#define OWN_JSON "to store plain JSON as it is, POST it to /v1/logs/NAME/lines (/v1/lines is the default log)"
 
 /* Joins texts that are known to fit. With snprintf this costs more than the append itself. */
 static void join(char *to, const char *const *texts)

@@ -156,7 +156,7 @@ class Fstab(Served):
                              ("-o wait=yes 127.0.0.1:1", "the mount point is not empty"),
                              (f"-o guard=maybe {ADDRESS}", "': expected yes or no"),
                              (f"""-o 'tls="/no,where"' {ADDRESS}""", "/no,where"),
-                             ("nonsense", "nonsense"), (ADDRESS, "the mount point is not empty")):
+                             ("non:sense", "non:sense"), (ADDRESS, "the mount point is not empty")):
             self.shell(f"mount -t fuse.clog {words} far", status=32)
             self.assertIn(cause, self.complaint)
         self.assertEqual(mounts(self.far), [])
