@@ -59,7 +59,6 @@ static const struct row {
 	{"*", "*no record at that offset yet", "use a lower offset: 'clog status $' shows the first and the next one"},
 	{"*", "*does not exist yet*", "read a lower offset, or wait for new records with 'clog tail $ -f'"},
 	{"*", "*the log now starts at*", "read from that offset on"},
-	{"append", "*already exists at offset*", "see 'clog tail $ --offsets' before you retry"},
 	{"append", "*ends before offset*", "give --at the next offset, which 'clog status $' shows"},
 	{"bench", "*the log is empty*", "name a log that has records"},
 	{"append", "* is empty", "give it some data, as in 'echo hello | clog append --log LOG'"},

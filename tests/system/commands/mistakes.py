@@ -72,7 +72,7 @@ append . | 1 | Is a directory | name a file
 append --due 9am | 2 | time of day | 09:00
 append --due 'tomorrow 9am' | 2 | time of day | 09:00
 append --due 2027/01/02 | 2 | a date | YYYY-MM-DD
-append --log orders --at 1 | 1 | already exists | clog tail orders
+append --log orders --at 1 | 1 | nothing was appended | already exists at offset 1
 append --log orders --at 9 | 1 | ends before | clog status orders
 append --log ordres | 1 | no such log | clog log list
 read orders 0 | 1 | was trimmed | from that offset
