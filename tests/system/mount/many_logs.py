@@ -70,7 +70,7 @@ class Three(cluster.ClusterTest):
             write(there.path("orders/append"), b"last\n")
             self.assertEqual(cat.stdout.readline(), b"last\n")
             self.assertEqual(outcome(os.rmdir, there.path("orders")), errno.ENOTEMPTY)
-            self.assert_told(there, "trim all its records first")
+            self.assert_told(there, "run 'cat next > first'")
             self.shell("cat orders/next > orders/first && rmdir orders && mkdir orders", cwd=there.mount)
             self.assertIn(b"Identifier removed", cat.stderr.read())
         write(there.path("orders/append"), b"new")
