@@ -3,12 +3,14 @@
 // Resolves to whether the user agrees. Escape and the first button, which has the focus, say no.
 function confirmed(title, text, verb) {
   const dialog = at('confirm');
+  // The event 'close' comes late. That of the previous question must answer that one, and not this.
+  dialog.onclose?.();
   at('confirm-title').textContent = title;
   at('confirm-text').textContent = text;
   at('confirm-yes').textContent = verb;
   dialog.returnValue = '';
   dialog.showModal();
-  return new Promise(resolve => dialog.addEventListener('close', () => resolve(dialog.returnValue === 'yes'), {once: true}));
+  return new Promise(resolve => dialog.onclose = () => dialog.open || resolve(dialog.returnValue === 'yes'));
 }
 
 function report(id, good, text) {

@@ -470,6 +470,10 @@ class Topics(DashboardTest):
         self.assertEqual(ages(), {0, 7200})
         self.press(ENTER)
         self.shows("#confirm", "Change the retention of orders?")
+        # A question that follows a cancelled one at once gets its own answer.
+        self.browser.run("at('confirm').addEventListener('close', () => at('confirm-title').append('!'), {once: true});"
+                         "at('confirm').close(); changeRetention()")
+        self.shows("#confirm", "orders?!")
         self.press(TAB, ENTER)
         self.shows("#retained", "is now 7d")
         self.assertEqual(ages(), {7 * 86400})
