@@ -63,6 +63,10 @@ static void orphan(struct ticket *ticket)
 static void attach(struct queue_session *session, struct ticket *ticket, const struct update *update)
 {
 	assert(in_slot(session, update->id) == NULL);
+	if (ticket->session != NULL)
+		ticket->displaced_ms = session_lease_end_ms(ticket->queue->cluster, &ticket->session->end);
+	else if (ticket->state == TICKET_ORPHANED && ticket->member != session->end.member)
+		ticket->displaced_ms = ticket->due_ms;
 	sessions_answer(ticket, -ECANCELED);
 	session->slots[update->id % TAKE_SLOTS] = ticket;
 	session->count++;
@@ -74,6 +78,13 @@ static void attach(struct queue_session *session, struct ticket *ticket, const s
 		ticket->worker = update->worker;
 	if (ticket->state == TICKET_ORPHANED)
 		ticket_move(ticket, TICKET_OUT);
+}
+
+/* Whether the worker may still have the record through a take that attach() has displaced. Requests with one token can
+ * arrive in any order, so the attached take may be the one that the worker has given up. */
+static bool may_be_elsewhere(const struct ticket *ticket)
+{
+	return cluster_now(ticket->queue->cluster) < ticket->displaced_ms;
 }
 
 void sessions_promise(struct ticket *ticket)
@@ -294,6 +305,9 @@ static void apply_update(struct cluster *cluster, struct queue_session *session,
 			sessions_answer(ticket, 0);
 	} else if (update->kind == UPDATE_FAILED || update_puts_off(update)) {
 		fail(ticket, update);
+	} else if (update->kind == UPDATE_UNSEEN && update->presumed && may_be_elsewhere(ticket)) {
+		tell_over(session, update->id, 0);
+		orphan(ticket);
 	} else if (update->kind == UPDATE_UNSEEN) {
 		ticket->declined = !update->presumed;
 		sessions_answer(ticket, 0);
@@ -333,7 +347,7 @@ static void take_back_unseen(struct cluster *cluster, const struct queue_session
 		for (uint32_t i = queue->count; i > 0; i--) {
 			struct ticket *ticket = queue->window[i - 1];
 			if (ticket->state == TICKET_ORPHANED && ticket->member == session->end.member &&
-			    session_same_process(ticket->epoch, session->end.epoch))
+			    session_same_process(ticket->epoch, session->end.epoch) && !may_be_elsewhere(ticket))
 				ticket_rest(ticket, NULL);
 		}
 }

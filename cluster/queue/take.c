@@ -126,7 +126,7 @@ static void release(struct cluster *cluster, struct take *take, enum take_state 
 	take->caller = NULL;
 	if (STATE_IN(take->state, ANSWERED))
 		return;
-	take->update.presumed = next != TAKE_FAILED && next != TAKE_UNSEEN;
+	take->update.presumed = take->update.kind != UPDATE_HAS || (next != TAKE_FAILED && next != TAKE_UNSEEN);
 	if (reasons[next] != NULL)
 		snprintf(take->reason, sizeof take->reason, "%s", reasons[next]);
 	take_move(&cluster->queues.takes, take, take->update.kind == UPDATE_HAS ? next : TAKE_UNSEEN);

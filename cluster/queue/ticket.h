@@ -24,7 +24,7 @@ enum ticket_state {
 	TICKET_NEW,       /* just created; its creator changes the state at once */
 	TICKET_WAITING,   /* a worker waits for a record */
 	TICKET_OUT,       /* a worker has the record */
-	TICKET_ORPHANED,  /* its member's session has ended; the record stays out until due_ms, for a resume */
+	TICKET_ORPHANED,  /* its session or take has ended; the record stays out until due_ms, for a resume */
 	TICKET_ACKED,     /* the acknowledgement waits for the next entry */
 	TICKET_DEFERRED,  /* the acknowledgement found no free mark or no reader; the next tick retries it */
 	TICKET_FAILED,    /* the failed attempt, or the `release TIME`, waits for the next entry */
@@ -53,6 +53,7 @@ struct ticket {
 	bool declined; /* its worker has handed the record back, and cannot acknowledge it any more */
 	int status;    /* the status for the worker once `entry` is applied */
 	uint64_t due_ms, entry;
+	uint64_t displaced_ms; /* when the lease ends of the last take that another one has displaced; 0: none */
 	/* The details of the worker's last failure or `release TIME`. */
 	char *reason;      /* NULL: none. It stays with the record until the next failure, or until it is stored */
 	uint64_t pause_ns; /* the pause that the worker asked for; 0: none; SERVICE_PAUSE_FINAL: no retry */

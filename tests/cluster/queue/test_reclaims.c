@@ -116,6 +116,34 @@ static void a_take_goes_on_at_another_member_under_its_token(void **state)
 	assert_int_equal(jobs_outcome(resume(1, third)), -ECANCELED);
 }
 
+/* The worker gave up its request at m2 and repeated it at m1, but the leader gets the two in the other order. */
+static void overtake_a_request(enum service_take_end how)
+{
+	jobs_found(3, 1);
+	struct service_take *repeated = jobs_take(1, 0, 1), *rival = jobs_ask(0);
+	several_lose(&several, 0, MESSAGE_TAKES_RESULT, 2);
+	struct service_take *stale = jobs_start(2, (struct service_take){.token = repeated->token});
+	several_settle(&several);
+	WAITS(stale);
+	jobs_end(2, stale, how);
+	several_settle(&several);
+	assert_int_equal(repeated->state, SERVICE_TAKE_IN_HAND);
+	WAITS(rival);
+	several_pass(&several, 2 * lease_ms(0));
+	assert_int_equal(jobs_ok(1, repeated), 0);
+	WAITS(rival);
+}
+
+static void an_overtaken_request_that_stays_does_not_free_the_record(void **state)
+{
+	overtake_a_request(SERVICE_TAKE_STAY);
+}
+
+static void an_overtaken_request_that_ends_unseen_does_not_free_the_record(void **state)
+{
+	overtake_a_request(SERVICE_TAKE_UNSEEN);
+}
+
 static void restart_with_a_record(size_t members, size_t at)
 {
 	jobs_found(members, 2);
@@ -264,6 +292,8 @@ int main(void)
 		several_test(an_acknowledgement_whose_answer_is_lost_still_succeeds),
 		several_test(an_acknowledgement_without_a_majority_is_unknown),
 		several_test(a_take_goes_on_at_another_member_under_its_token),
+		several_test(an_overtaken_request_that_stays_does_not_free_the_record),
+		several_test(an_overtaken_request_that_ends_unseen_does_not_free_the_record),
 		several_test(a_take_goes_on_after_a_restart_of_a_follower),
 		several_test(a_take_goes_on_after_a_restart_of_the_only_member),
 		several_test(a_member_that_stops_commits_its_acknowledgements),
