@@ -125,14 +125,25 @@ void served_trim_only(struct cluster *cluster, uint64_t offset)
 		log_archive_trim(cluster->log, SERVICE_DEFAULT_LOG, first_offset, stream_begin);
 }
 
+/* As catalog_floor, but never past the end that this member shows, which limit_to_known may have lowered. */
+static uint64_t floor_of(const struct cluster *cluster, const struct catalog *table, uint32_t id, uint64_t *position)
+{
+	struct service_log shown;
+	const uint64_t offset = catalog_floor(table, id, position);
+	if (id != SERVICE_DEFAULT_LOG || !served_log(cluster, id, &shown) || offset <= shown.next_offset)
+		return offset;
+	*position = shown.stream_end;
+	return shown.next_offset;
+}
+
 void served_trim(struct cluster *cluster, const struct catalog *table)
 {
 	uint64_t position;
 	if (catalog_active(table) && !catalog_active(&cluster->logs.served))
-		served_trim_only(cluster, catalog_floor(table, SERVICE_DEFAULT_LOG, &position));
+		served_trim_only(cluster, floor_of(cluster, table, SERVICE_DEFAULT_LOG, &position));
 	for (uint32_t i = 0; i < cluster->logs.served.count; i++) {
 		struct catalog_row *row = cluster->logs.served.rows[i];
-		const uint64_t offset = catalog_floor(table, row->log.id, &position);
+		const uint64_t offset = floor_of(cluster, table, row->log.id, &position);
 		catalog_trim(row, offset, position);
 		kept_show(&cluster->logs.served, row);
 	}

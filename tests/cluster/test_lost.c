@@ -366,6 +366,25 @@ static void nor_does_it_while_no_repair_comes(void **state)
 	assert_int_equal(many_log(1, SERVICE_DEFAULT_LOG).stream_end, many_log(0, SERVICE_DEFAULT_LOG).stream_end);
 }
 
+static void nor_does_a_trim_from_another_members_catalog(void **state)
+{
+	for (int to_the_end = 0; to_the_end < 2; to_the_end++) {
+		hide_the_level(to_the_end, false);
+		several_lose(&several, 1, MESSAGE_FETCH, UINT32_MAX);
+		several_pass(&several, 2 * (uint64_t)MEND_TRIES * FETCH_MS);
+		several_isolate(&several, 1, true);
+		const struct service_log before = many_log(1, SERVICE_DEFAULT_LOG);
+		assert_int_equal(several_append(&several, 0, "next"), 2);
+		assert_int_equal(several_trim(&several, 0, 3), 0);
+		served_trim(harm_cluster(1), &harm_cluster(0)->logs.served);
+		const struct service_log after = many_log(1, SERVICE_DEFAULT_LOG);
+		assert_int_equal(after.first_offset, 2);
+		assert_int_equal(after.next_offset, 2);
+		assert_int_equal(after.stream_end, before.stream_end);
+		harm_start_again();
+	}
+}
+
 static void a_member_starts_with_settings_above_the_level_that_it_can_read(void **state)
 {
 	hide_the_level(false, true);
@@ -387,6 +406,7 @@ int main(void)
 		several_test(a_lone_member_without_its_end_starts_only_when_told_to),
 		several_test(damage_that_hides_the_level_does_not_lengthen_the_default_log),
 		several_test(nor_does_it_while_no_repair_comes),
+		several_test(nor_does_a_trim_from_another_members_catalog),
 		several_test(a_member_starts_with_settings_above_the_level_that_it_can_read),
 		several_test(a_member_whose_configurations_are_repaired_leads_all_members),
 		several_test(a_member_that_knows_only_a_removed_founder_asks_the_leader_for_a_repair),
