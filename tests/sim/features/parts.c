@@ -62,6 +62,14 @@ static bool is_mistimed(const struct sim *sim, const struct check_log *log, uint
 	return (record->seen_us - first->seen_us) * 1000 > record->time_ns - first->time_ns + span_of(log) / 2;
 }
 
+/* Retention also counts the records that were not committed yet when it proposed the trim. By now they are. */
+static bool is_near_cap(const struct sim *sim, const struct check_log *log, bool by_pass)
+{
+	const uint64_t size = log->stream_size - check_position(log, log->first_offset);
+	return excuses_urged(sim, log, EXCUSES_NEAR_CAP) ||
+	       (!by_pass && log->cap != 0 && size >= log->cap - log->cap / 4);
+}
+
 void parts_check_cut(struct sim *sim, const struct check_log *log, uint64_t offset, bool by_pass)
 {
 	if (!check_has_flag(log, SERVICE_WHOLE_PARTS) || offset <= log->first_offset ||
@@ -69,7 +77,7 @@ void parts_check_cut(struct sim *sim, const struct check_log *log, uint64_t offs
 		return;
 	/* Wrong times may hide the end of a part. And writers who are refused cannot wait for that end. */
 	const bool mistimed = log->retain_ns != 0 && (is_mistimed(sim, log, offset) || is_late(log, offset));
-	const bool capped = (by_pass || log->retain_bytes != 0) && excuses_urged(sim, log, EXCUSES_NEAR_CAP);
+	const bool capped = (by_pass || log->retain_bytes != 0) && is_near_cap(sim, log, by_pass);
 	const bool judged = !capped && shares_judge(sim, SHARE_PARTS,
 	                                            mistimed || (by_pass && excuses_urged(sim, log, EXCUSES_FILLING)));
 	if (begins_part(log, offset))
