@@ -49,6 +49,15 @@ void explain_note(struct fs *fs, uid_t user, uint64_t node, const char *path, in
 	fs->current.is_explained = fs->current.is_explained || fs->current.uid == user;
 }
 
+void explain_seeking(fuse_req_t req, uint64_t folder, const char *name)
+{
+	struct fs *const fs = fuse_req_userdata(req);
+	const uid_t user = fuse_req_ctx(req)->uid;
+	char path[PATH_SIZE];
+	if (refusals_have_miss(&fs->refusals, user))
+		refusals_withdraw(&fs->refusals, user, write_path(fs, folder, name, path));
+}
+
 void explain_making(fuse_req_t req, uint64_t folder, const char *name)
 {
 	struct fs *const fs = fuse_req_userdata(req);
@@ -70,10 +79,12 @@ static void write_line(struct fs *fs, const struct fuse_ctx *caller, const struc
 	const bool is_probe = error == -ENOENT && request->name != NULL && request->name[0] == '.' && kind != NODE_KEYS;
 	if (usual.weight == REASON_NONE || is_probe)
 		return;
-	const uint64_t subject = write_path(fs, request->node, request->name, path);
+	/* Other misses, such as a held lock, get a subject that no lookup withdraws. */
+	const uint64_t subject = write_path(fs, request->node, request->name, path) ^
+	                         (request->opcode == FUSE_LOOKUP ? 0 : 2);
 	/* mv and touch look again for a name that they could not make. That must not bury the reason. */
-	const bool looks_again = request->opcode == FUSE_LOOKUP && fs->explain.is_unmade &&
-	                         fs->explain.maker == caller->pid && fs->explain.made == subject;
+	const bool looks_again = fs->explain.is_unmade && fs->explain.maker == caller->pid &&
+	                         fs->explain.made == subject;
 	compose(fs, caller->uid, error, cause, &usual, text);
 	if (usual.weight == REASON_REFUSAL)
 		refusals_note(&fs->refusals, caller->uid, path, "%s", text);

@@ -45,6 +45,8 @@ void explain_answer(struct fuse_req *req, int error, const char *cause);
 /* Writes a line ahead of the answer, for a refusal that may have no request any more, such as a late commit. The cause
  * may be NULL, and so may the path if it is that of the node. */
 void explain_note(struct fs *fs, uid_t user, uint64_t node, const char *path, int error, const char *cause);
+/* A request looks this name up. That settles an earlier miss: it either finds the name, or gets a new line. */
+void explain_seeking(struct fuse_req *req, uint64_t folder, const char *name);
 /* A request is about to make this name, so the failed lookup before it was no mistake. */
 void explain_making(struct fuse_req *req, uint64_t folder, const char *name);
 

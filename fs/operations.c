@@ -154,6 +154,7 @@ static void on_lookup(fuse_req_t req, fuse_ino_t folder, const char *name)
 	fs_of(req)->current.name = name;
 	if (inotify_lookup(req, folder, name) || is_held(req, folder))
 		return;
+	explain_seeking(req, folder, name);
 	if (node_kind(folder) == NODE_ROOT && service_log_name_flaw(name, strlen(name)) == NULL)
 		presence_lookup(fs_of(req), req, name);
 	else if (kind == NODE_STATUS || kind == NODE_ERRORS) /* for all users: see access_ask */

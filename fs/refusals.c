@@ -4,7 +4,6 @@
 
 #include <errno.h>
 #include <stdarg.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -61,6 +60,14 @@ void refusals_warn(struct refusals *refusals, uid_t user, uint64_t subject, cons
 void refusals_miss(struct refusals *refusals, uid_t user, uint64_t subject, const char *path, const char *reason)
 {
 	store(refusals, choose_slot(refusals, user, subject, true), user, subject, path, reason);
+}
+
+bool refusals_have_miss(const struct refusals *refusals, uid_t user)
+{
+	for (size_t i = REFUSALS_MAX; i < REFUSALS_SLOTS; i++)
+		if (refusals->heads[i].number != 0 && refusals->heads[i].user == user)
+			return true;
+	return false;
 }
 
 void refusals_withdraw(struct refusals *refusals, uid_t user, uint64_t subject)

@@ -3,6 +3,7 @@
 #ifndef CLOG_FS_REFUSALS_H
 #define CLOG_FS_REFUSALS_H
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <sys/types.h>
@@ -34,6 +35,7 @@ void refusals_warn(struct refusals *refusals, uid_t user, uint64_t subject, cons
 /* Notes a miss: an error that correct programs meet too, such as a name that does not exist. It replaces the user's
  * earlier miss with the same subject, and never a refusal or a warning. */
 void refusals_miss(struct refusals *refusals, uid_t user, uint64_t subject, const char *path, const char *reason);
+bool refusals_have_miss(const struct refusals *refusals, uid_t user);
 /* Removes the user's miss with that subject, if there is one. */
 void refusals_withdraw(struct refusals *refusals, uid_t user, uint64_t subject);
 /* Sets *text to a user's lines, "TIME PATH: REASON", the newest last. The caller frees it. May return -ENOMEM. */

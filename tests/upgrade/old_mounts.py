@@ -12,8 +12,8 @@ import versions  # before the next ones: it puts tests/system on the path
 from handover import RESENDS
 from keeper import KeptMember
 from member import mounts
-from named_mounts import client, named, own
-from versions import NEW, OLD, program, read, until
+from named_mounts import client, errors, named, own
+from versions import NEW, OLD, program, until
 
 
 class KeptMount(KeptMember):
@@ -96,13 +96,13 @@ class OldMounts(versions.UpgradeTest):
         self.assertNotIn("peer_refused", "".join(one.told() for one in self.members))
 
         self.shell("mkdir mnt/cfg; echo 1 > mnt/cfg/compact; echo v > mnt/cfg/keys/k; flock mnt/cfg/keys/k true")
-        self.assertEqual(read(first.path("status/errors")), b"")
+        self.assertEqual(errors(first), "")
         for one, use in zip(others, ("cat cfg/keys/k", "echo v > cfg/keys/new")):
             until(lambda one=one: os.path.exists(one.path("cfg/keys/k")), what="it has the key")
-            self.assertEqual(read(one.path("status/errors")), b"")
+            self.assertEqual(errors(one), "")
             for _ in range(2):
                 self.shell(f"cd {one.mount}; {use}")
-                self.assertRegex(read(one.path("status/errors")).decode(),
+                self.assertRegex(errors(one),
                                  r"\A\S+ \.: flock on a key does not lock for the cluster: .*stop and start.*\n\Z")
 
     def test_a_clog_mount_is_named_until_it_is_new_and_has_mounted_anew(self):

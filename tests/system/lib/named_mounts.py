@@ -24,3 +24,9 @@ def client(member, folder=None, user="user:0"):
     """The place of a `clog mount` that is connected to a member. An old one does not tell its folder."""
     at = f" at {socket.gethostname()}:{folder}" if folder else ""
     return f"the 'clog mount' of {user}{at} (member {member.name})"
+
+
+def errors(one):
+    """A member's status/errors, without the misses of the fixture, which polls for the leader and the members."""
+    with open(one.path("status/errors"), encoding="utf-8") as file:
+        return "".join(line for line in file if not line.split()[1].startswith(("leader:", "cluster/")))

@@ -6,8 +6,7 @@ import os
 import search_path  # noqa: F401
 import cluster
 import member
-from member import read
-from named_mounts import client, named, own
+from named_mounts import client, errors, named, own
 from remote_mount import RemoteMount
 from wait import until
 
@@ -73,9 +72,9 @@ class BelowLevel5(cluster.ClusterTest):
 
     def test_the_user_of_flock_finds_the_reason_in_status_errors(self):
         self.shell("mkdir mnt/cfg; echo 1 > mnt/cfg/compact; echo v > mnt/cfg/keys/k; cat mnt/cfg/keys/k")
-        self.assertEqual(read(self.member.path("status/errors")), b"")
+        self.assertEqual(errors(self.member), "")
         self.shell("flock mnt/cfg/keys/k true")
-        self.assertRegex(read(self.member.path("status/errors")).decode(),
+        self.assertRegex(errors(self.member),
                          r"\A\S+ cfg/keys/k: flock has locked the key only on this mount: .*'clog cluster raise'\n\Z")
 
 

@@ -100,6 +100,10 @@ class AtAMember(Mounts):
                     { cat && echo ok >&0; } <> orders/readers/r/take""")
         self.assertEqual(self.errors(), [])
 
+    def test_a_name_that_has_appeared_is_not_reported_as_missing(self):
+        self.inside("test ! -e log/records/0; echo x >> append; test -e log/records/0")
+        self.assertEqual(self.errors(), [])
+
     def test_a_program_that_polls_for_names_pushes_out_no_refusal(self):
         self.inside("! rm log/stream 2>&-; for i in $(seq 40); do test ! -e log/records/$i; done")
         self.assertEqual([line.split(":")[0] for line in self.errors()],
