@@ -3,7 +3,7 @@
  * Every object that holds units has a charge. No account is saved: after a hand-over or a crash, each restored object
  * sets its charge again with pools_set.
  *
- * explain_answer calls pools_explain_answer, so code that meets a limit, here or in the service, only passes the errno on.
+ * explain.c calls pools_explain_answer, so code that meets a limit, here or in the service, only passes the errno on.
  * It calls pools_explain if the request succeeds in spite of the limit, or fails in a later turn of the loop. */
 #ifndef CLOG_FS_POOLS_H
 #define CLOG_FS_POOLS_H

@@ -4,7 +4,7 @@
 
 #include "base/error/error.h"
 
-/* Appends "; ADVICE" to the sentence, unless code is 0, err or advice is NULL, or it has advice already. Returns code. */
+/* Appends "; ADVICE" to the text, unless code is 0, err or advice is NULL, or it has advice already. Returns code. */
 int clog_error_advise(struct clog_error *err, int code, const char *advice);
 
 /* Does the same with the usual remedy for the errno of a folder that cannot be created or used. */

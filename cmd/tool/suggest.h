@@ -12,7 +12,7 @@ bool suggest_means(const char *typed, const char *word);
  * for the first word. */
 const char *suggest_instead(const char *command, const char *typed);
 
-/* Each further function writes the closest word to `nearest`, and fails if none is close or the typed word is correct. */
+/* The others write the closest word to `nearest`, and fail if none is close or the typed word is correct. */
 
 /* Suggests a command or, for a word that begins with a dash, an option that goes before the command. */
 bool suggest_command(const char *typed, char nearest[SUGGEST_SIZE]);

@@ -2,7 +2,6 @@
  * each record that has failed or waits, or each lock on a log's keys. The leader is asked at the open. */
 #include "fs/files/readers.h"
 
-#include "fs/files/readers.h"
 #include "fs/locks/locks.h"
 #include "service/text/lock_text.h"
 #include "service/text/reader_text.h"

@@ -1,4 +1,4 @@
-/* http_hint: advice for a request that does not fit routes.def, derived from that table. Each function returns `hint`. */
+/* http_hint: advice for a request that does not fit routes.def, derived from that table. All return `hint`. */
 #ifndef CLOG_NET_HTTP_HTTP_HINT_H
 #define CLOG_NET_HTTP_HTTP_HINT_H
 
