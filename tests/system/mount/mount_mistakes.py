@@ -145,7 +145,7 @@ class Denials(Mounts):
         for uid, right in (users.MATE, "produce"), (users.STRANGER, r"\w+"):
             shell = ["setpriv", "--reuid", str(uid), "--regid", str(users.GROUP), "--clear-groups", "bash"]
             self.sh("echo x >> mnt/orders/append", shell, status=1)
-            (line,) = self.errors(shell)
+            (line,) = set(self.errors(shell))  # some kernels repeat a lookup that was denied
             self.assertRegex(line, f"^orders/append: .* lacks the right '{right}' on the log 'orders'; .*access list")
 
 
