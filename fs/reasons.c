@@ -170,7 +170,7 @@ static const struct row {
          "read and answer on one descriptor: { handler && echo ok >&0; } <> pending"},
 	{EALREADY, NODE_READER, ANY, "the job already has its answer", "open the file again for the next job"},
 	{ECANCELED, NODE_READER, ANY, "this worker has lost the job: it timed out, or the reader was changed",
-         "open the file again. A slow job needs a longer timeout= in 'delivery'"},
+         "open the file again. For slow jobs, add a longer timeout= to 'delivery' with '>>'"},
 	{ENODATA, NODE_READER, OP(WRITE), "cannot acknowledge more than was read",
          "read the lines from this descriptor first"},
 	{EBUSY, NODE_READER, READ, "another consumer is using the reader",
@@ -199,9 +199,9 @@ static const struct row {
 	{EIO, NODE_LINES, ~READ, "an unfinished line was lost in a crash or a failed write",
          "open the file again, and repeat that line"},
 	{EIO, ANY_FILE, ANY, NULL, "try another member, and read status/health"},
-	{ERANGE, NODE_DUE, ANY, NULL,
-         "raise age= in the log's 'retention', or write yes to 'keep' of the workers' reader"},
-	{EDQUOT, ANY_FILE, ANY, NULL, "raise cap= in the log's 'retention', or trim the log"},
+	{ERANGE, NODE_DUE, ANY, "the log's retention would delete the record before it is due",
+         "add a higher age= to the log's 'retention' with '>>', or write yes to 'keep' of the workers' reader"},
+	{EDQUOT, ANY_FILE, ANY, NULL, "add a higher cap= to the log's 'retention' with '>>', or trim the log"},
 	{ENOSPC, ANY_FILE, ANY, NULL, "free some disk space; status/health has the details"},
 
 	/* The mount and the cluster. */

@@ -337,11 +337,10 @@ int auth_acl_keeps(const char *text, size_t size, const struct auth_principal *a
 	}
 	/* The name comes last: where there is little room, the advice is what counts. */
 	return keeps ? 0
-	             : clog_error_set(
-			       err, -EINVAL,
-			       "this change removes your own 'admin' right; lock yourself out with 'clog acl --force' "
-			       "(HTTP: ?force=true), or add a rule for %s",
-			       auth_text(author, name));
+	             : clog_error_set(err, -EINVAL,
+	                              "this change removes your own 'admin' right; add --force to lock yourself out "
+	                              "(HTTP: ?force=true), or add a rule for %s",
+	                              auth_text(author, name));
 }
 
 /* Whether the line is a rule once this is added. */

@@ -222,7 +222,8 @@ static bool take_first(struct channel *channel, const unsigned char *data, size_
 	if (!channel->connects)
 		answer_first(channel, data, size);
 	channel_fail(channel, -EPROTO,
-	             !here ? "the peer uses TLS, but --tls is not set on this side; use TLS on both sides or on neither"
+	             !here ? "the peer uses TLS, but --tls is not set on this side; pass --tls DIR with a folder "
+	                     "from 'clog cluster init' or 'clog cert'"
 	             : channel->connects ? "the peer does not use TLS, but --tls is set on this side"
 	                                 : CHANNEL_NO_TLS);
 	return false;

@@ -203,7 +203,7 @@ int clog_backup(const struct target *target, int argc, char *argv[], struct clog
 		return status;
 	if (copy.trim && !copy.trim_topic && copy.only != NULL &&
 	    service_topic_partitions(remote.service, copy.only) > 1)
-		fprintf(stderr, "clog: --trim trims only partition 0 of this topic; to trim every partition after the "
+		fprintf(stderr, "clog: --trim trims only partition 0 of this topic; to trim every partition in the "
 		                "backup, use --trim-topic\n");
 	status = run_into(&copy, argv[optind]);
 	progress_end();

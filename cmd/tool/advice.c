@@ -19,7 +19,6 @@ static const struct row {
 	const char *advice;  /* a $ stands for the log's name */
 } rows[] = {
 	/* Servers and credentials */
-	{"*", "*--tls is not set on this side", CREDENTIALS},
 	{"*", "*--tls is set on this side",
          "check --server, or drop --tls (also from CLOG_TLS and ~/.config/" TARGET_FILE ")"},
 	{"*", "*certificate has expired*", "renew it with 'clog cert renew CADIR DIR'"},
@@ -98,7 +97,6 @@ static const struct row {
 	{"verify", "*not a *data folder*",
          "name clogd's --data folder or a backup's folder, or pass a backup file as '- < FILE'"},
 	{"recover", "*not a *data folder*", "name clogd's --data folder; for a backup, see 'clog help restore'"},
-	{"mount", "*unknown [ug]*", "give a number, or a name that 'getent' knows"},
 	{"mount", "*not empty*", "name a new or empty folder"},
 	{"read", "cannot run the command: Permission denied", "make the program executable with 'chmod +x'"},
 	{"read", "cannot run the command: No such*", "check its name and PATH; write ./NAME for one in this folder"},

@@ -336,10 +336,9 @@ static void who_sets_a_list_has_to_stay_able_to_admin(void **state)
 		assert_int_equal(auth_acl_keeps(list, size, &root, "log", &err), 0);
 	}
 	assert_int_equal(auth_acl_keeps("# nobody", 8, &alice, "log", &err), -EINVAL);
-	assert_string_equal(
-		err.text,
-		"this change removes your own 'admin' right; lock yourself out with 'clog acl --force' (HTTP: "
-		"?force=true), or add a rule for cert:alice");
+	assert_string_equal(err.text,
+	                    "this change removes your own 'admin' right; add --force to lock yourself out (HTTP: "
+	                    "?force=true), or add a rule for cert:alice");
 }
 
 int main(void)

@@ -244,7 +244,7 @@ class Many(ClientTest, cluster.ClusterTest):
     def test_who_forgets_tls_is_told_of_it(self):
         for words in (("append",), ("status",), ("mount", self.member.folder + "/far")):
             self.clog(*words, feed=b"x", target=self.target[:2], status=1)
-            self.assertIn("the peer uses TLS, but --tls is not set on this side", self.complaint)
+            self.assertIn("the peer uses TLS, but --tls is not set on this side; pass --tls DIR", self.complaint)
         self.assertEqual(self.next(), 0)
 
     def test_members_are_changed_by_a_server(self):
