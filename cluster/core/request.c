@@ -39,14 +39,17 @@ void request_move(struct cluster *cluster, struct service_command *command, enum
 void request_add(struct cluster *cluster, struct service_command *command, uint32_t deadline_ms)
 {
 	const bool creates = command->kind == SERVICE_CREATE_LOG || command->kind == SERVICE_CREATE_READER;
-	command->transit = (struct service_transit){.next = cluster->requests.commands,
-	                                            .state = COMMAND_UNSENT,
+	command->transit = (struct service_transit){.state = COMMAND_UNSENT,
 	                                            .forward = command->kind == SERVICE_MOVE_READER &&
 	                                                       service_moves_forward(&cluster->service, command),
 	                                            .token = creates ? cluster->host->random(cluster->host) : 0,
 	                                            .deadline_ms = cluster_now(cluster) + deadline_ms,
 	                                            .resend_wait_ms = cluster->election_ms};
-	cluster->requests.commands = command;
+	/* Oldest first: a leader starts one command in each turn, so new ones could starve an old one. */
+	struct service_command **end = &cluster->requests.commands;
+	while (*end != NULL)
+		end = &(*end)->transit.next;
+	*end = command;
 	cluster->requests.command_count++;
 	cluster->host->wake_soon(cluster->host);
 }

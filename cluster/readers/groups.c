@@ -302,9 +302,9 @@ bool groups_advance(struct cluster *cluster)
 			waiting[count++] = command;
 		over = over || command->transit.deadline_ms == 0;
 	}
-	/* The list of commands has the newest first, so go through `waiting` backwards. */
-	while (count > 0 && cluster_ready(cluster) && take(cluster, waiting[count - 1]))
-		count--;
+	for (size_t i = 0; i < count && cluster_ready(cluster); i++)
+		if (!take(cluster, waiting[i]))
+			break;
 	return over;
 }
 

@@ -207,6 +207,23 @@ static void a_callback_may_give_the_next_command(void **state)
 	}
 }
 
+static void commands_do_not_overtake_older_ones(void **state)
+{
+	struct told told[20];
+	several_found_warm(&several, 2);
+	for (size_t member = 0; member < 2; member++) {
+		for (size_t i = 0; i < 20; i++) {
+			told[i] = (struct told){.command.kind = SERVICE_RETAIN};
+			told[i].command.retain.bytes = (UINT64_C(1) << (40 + member)) + i;
+			several_tell(&several, member, &told[i]);
+		}
+		several_pass(&several, 1000);
+		for (size_t i = 0; i < 20; i++)
+			assert_int_equal(told[i].answers, 1);
+		assert_int_equal(several_cluster(&several, 0)->machine.retain_bytes, told[19].command.retain.bytes);
+	}
+}
+
 static void count_stop(void *arg)
 {
 	(*(unsigned *)arg)++;
@@ -281,6 +298,7 @@ int main(void)
 		several_test(a_transfer_to_one_that_is_gone_is_unknown_and_the_leader_leads_on),
 		several_test(commands_that_meet_a_change_of_leader_are_done),
 		several_test(a_callback_may_give_the_next_command),
+		several_test(commands_do_not_overtake_older_ones),
 		several_test(a_leader_that_stops_takes_nothing_more_and_the_next_one_does),
 		several_test(trims_free_segments_on_all_members),
 	};
