@@ -13,6 +13,7 @@ libc.syscall.restype = ctypes.c_long
 libc.mmap.restype = ctypes.c_void_p
 
 RELEASE = tuple(map(int, re.findall(r"\d+", platform.release())[:2]))  # such as (6, 1)
+CLOSE_AFTER_STOP = 0 if RELEASE >= (5, 16) else errno.ENOTCONN  # older kernels ask clogd at every close
 
 RENAME_NOREPLACE, RENAME_EXCHANGE, RENAME_WHITEOUT = 1, 2, 4
 AT_EMPTY_PATH = 0x1000

@@ -13,6 +13,8 @@ import search_path  # noqa: F401
 import member
 from cluster import ClusterTest
 from handles import resident
+from kernel import CLOSE_AFTER_STOP
+from users import outcome
 from wait import until
 
 READERS = 1000
@@ -21,6 +23,8 @@ READERS = 1000
 class Readers:
     """What tests of readers do: self.reading is the member whose mount they use, self.written the one that is written
     to."""
+
+    close_result = 0
 
     def begin(self, reading, written):
         """Nothing has come yet."""
@@ -34,7 +38,7 @@ class Readers:
     def open(self, flags=0):
         """An opening, closed with the test."""
         handle = os.open(self.reading.path("log/follow"), os.O_RDONLY | flags)
-        self.addCleanup(os.close, handle)
+        self.addCleanup(lambda: self.assertEqual(outcome(os.close, handle), self.close_result))
         return handle
 
     def put(self, data):
@@ -102,6 +106,7 @@ class Following(member.MemberTest, Readers):
     """One member."""
 
     limit_s = 90
+    close_result = CLOSE_AFTER_STOP
 
     def setUp(self):
         super().setUp()

@@ -10,7 +10,7 @@ import termios
 
 import search_path  # noqa: F401
 import member
-from kernel import RELEASE
+from kernel import CLOSE_AFTER_STOP
 from odd import OddCalls
 from users import outcome
 from wait import until
@@ -24,9 +24,9 @@ class Writes(OddCalls):
     limit_s = 90
 
     def open(self, flags=os.O_RDWR, path=None):
-        """A handle on append, closed after clogd has stopped. Only from Linux 5.16 on can such a close do without it."""
+        """A handle on append, closed after clogd has stopped."""
         handle = os.open(path or self.append, flags)
-        self.addCleanup(lambda: self.assertEqual(outcome(os.close, handle), 0 if RELEASE >= (5, 16) else errno.ENOTCONN))
+        self.addCleanup(lambda: self.assertEqual(outcome(os.close, handle), CLOSE_AFTER_STOP))
         return handle
 
     def test_a_write_of_nothing_appends_nothing(self):
