@@ -247,7 +247,8 @@ slow = ['refusals', 'kafka_failover', 'dashboard', 'dashboard_queues', 'dashboar
   'grpc_cpp', 'compaction_disks']
 longest = ['kill_under_load', 'kafka_wire', 'local', 'watchers', 'noticed', 'mount_readers', 'clog_readers', 'dashboard',
   'backup_gaps', 'hostile_peers'] # they begin first
-alone = ['trips'] # each step waits until all its processes sleep, which takes long beside other tests
+alone = ['trips', # each step waits until all its processes sleep, which takes long beside other tests
+  'memory_full'] # a member must serve 7,000 connections within the deadline of an append
 # Keys, locks and jobs. clogd is the unit's user in these (lib/caller_setting.py), and root in the others.
 callers = ['callers', 'replacing', 'shell_habits', 'unseen_callers',
   'client_keys', 'http_keys', 'key_outages', 'key_requests', 'key_safety', 'key_versions', 'keys_closes', 'mount_keys', 'watched_keys',
