@@ -155,11 +155,11 @@ class Trims(From040):
         due, wake, waiting = (self.enterContext(open(self.member.path("jobs", name), mode, buffering=0))
                               for name, mode in files)
         # 0.4.0 must not take a delivery that waits for its close for an access list.
-        writer = self.spawn(["bash", "-c", "{ until read -t 0.5; do echo '#'; done; } > mnt/jobs/readers/r/delivery"],
-                            stdin=subprocess.PIPE)
+        script = "{ until read -t 0.5; [ $? = 1 ]; do echo '#'; done; } > mnt/jobs/readers/r/delivery"
+        writer = self.spawn(["bash", "-c", script], stdin=subprocess.PIPE)
         until(lambda: b"pos:\t0" not in read(f"/proc/{writer.pid}/fdinfo/1"))
         self.change(OLD)
-        writer.communicate(b"\n")
+        writer.communicate()
         self.assertEqual([outcome(due.write, b"early"), outcome(wake.write, b"all"), outcome(waiting.read, 9)],
                          [errno.EPERM, errno.EPERM, errno.ESTALE])
         self.assertNotEqual(outcome(open, self.member.path("jobs/due/1h"), "wb"), 0)

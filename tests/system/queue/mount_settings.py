@@ -157,10 +157,9 @@ class Continuing(Settings):
     def test_lines_apply_in_one_step_across_a_hand_over(self):
         # The comments keep the writer from falling silent, however long the hand-over takes to begin.
         writer = self.start("""{ echo in_flight=32; /bin/echo open >&8
-            until read -t 0.5; do echo '#'; done; echo timeout=5m; echo delay=1h; } > $R/delivery""")
+            until read -t 0.5; [ $? = 1 ]; do echo '#'; done; echo timeout=5m; echo delay=1h; } > $R/delivery""")
         self.member.hand_over()
-        writer.stdin.write(b"\n")
-        writer.stdin.flush()
+        writer.communicate(timeout=60)  # no line, since bash loses one that arrives just as `read` times out
         self.assertEqual((writer.wait(20), self.delivery(), len(self.applied("delivery"))), (0, NEW, 2))
 
 
@@ -172,11 +171,10 @@ class Crashing(Settings):
 
     def test_the_rest_of_a_text_does_not_apply_after_a_crash(self):
         writer = self.start("""{ echo in_flight=32; /bin/echo open >&8
-            until read -t 0.5; do echo '#'; done; echo timeout=5m; } > $R/delivery 2> /dev/null""")
+            until read -t 0.5; [ $? = 1 ]; do echo '#'; done; echo timeout=5m; } > $R/delivery 2> /dev/null""")
         self.member.kill()
         self.member.start()
-        writer.stdin.write(b"\n")
-        writer.stdin.flush()
+        writer.communicate(timeout=60)
         self.assertEqual((writer.wait(60), self.delivery()), (1, OLD))
 
 
