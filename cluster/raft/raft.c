@@ -357,11 +357,21 @@ int core_resign(struct core *core, uint64_t now_ms)
 	return step_down(core, now_ms, core_term(core) + 1);
 }
 
+static void repeat_pre_vote(struct core *core, uint64_t now_ms)
+{
+	struct raft *raft = &core->raft;
+	if (!shim_repeats_pre_vote(raft->state == RAFT_CANDIDATE, now_ms, raft_timeout(raft)))
+		return;
+	raft->candidate_state.in_pre_vote = true;
+	raft->candidate_state.disrupt_leader = false;
+}
+
 int core_timeout(struct core *core, uint64_t now_ms)
 {
 	struct raft_event event = {.type = RAFT_TIMEOUT};
 	core->ticked_ms = now_ms;
 	forget_leader(core, now_ms);
+	repeat_pre_vote(core, now_ms);
 	int rc = begin_term(core, now_ms);
 	if (rc != 0)
 		return rc;

@@ -90,6 +90,11 @@ bool shim_forgets_leader(bool follower, uint64_t now_ms, uint64_t expires_ms)
 	return on(SHIM_10) && follower && now_ms >= expires_ms;
 }
 
+bool shim_repeats_pre_vote(bool candidate, uint64_t now_ms, uint64_t expires_ms)
+{
+	return on(SHIM_13) && candidate && now_ms >= expires_ms;
+}
+
 bool shim_lets_vote(bool voter)
 {
 	return on(SHIM_11) && !voter;

@@ -19,6 +19,7 @@ enum shim {
 	SHIM_10 = 1 << 10,
 	SHIM_11 = 1 << 11,
 	SHIM_12 = 1 << 12,
+	SHIM_13 = 1 << 13,
 };
 #ifdef CLOG_MUTANTS
 extern unsigned shims_off;
@@ -66,6 +67,10 @@ bool shim_lets_vote(bool voter);
 /* S12: libraft tells the member that is to lead so at its next answer, whatever that says. Without all entries it does not
  * stand for election, and libraft never tells it again: whether the TIMEOUT_NOW is too early, by what the member has. */
 bool shim_hold_timeout_now(const struct message *message, uint64_t match);
+
+/* S13: a candidate that has lost begins the next term without a pre-vote. If it lacks entries it can never win, and on
+ * slow disks its new terms keep the others from standing. Returns whether it must go back to the pre-vote. */
+bool shim_repeats_pre_vote(bool candidate, uint64_t now_ms, uint64_t expires_ms);
 
 /* S8: libraft wants each peer's messages in order, once, and none of an earlier life of the peer. What has come last. */
 struct shim_order {

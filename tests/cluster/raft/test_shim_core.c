@@ -439,6 +439,44 @@ static void s11_who_is_no_voter_votes_as_it_may_be_one_by_now(void **state)
 
 #define SHIM_TEST(name) cmocka_unit_test_setup_teardown(name, shims_on, shims_on)
 
+/* A member stands in term 4, by itself or after a transfer, and gets no vote. Returns its term two timeouts later. */
+static uint64_t term_after_losing(bool transferred)
+{
+	static const uint64_t terms[] = {1, 2, 3, 0};
+	struct core_host host;
+	const struct message heartbeat = core_append(2, 3, 3, 3, 3, 0), pre_vote = core_vote_result(2, 4, true, true);
+	const struct message timeout_now = {
+		.type = MESSAGE_TIMEOUT_NOW, .from = 2, .term = 3, .timeout_now = {.last_entry = 3, .last_term = 3}};
+	core_host_open(&host, 1, "vvv", 3, terms);
+	assert_int_equal(core_host_receive(&host, &heartbeat, NULL, 0), 0);
+	if (!transferred)
+		core_host_wait(&host);
+	assert_int_equal(core_host_receive(&host, transferred ? &timeout_now : &pre_vote, NULL, 0), 0);
+	assert_int_equal(core_term(host.core), 4);
+	core_host_wait(&host);
+	core_host_wait(&host);
+	const uint64_t term = core_term(host.core);
+	assert_int_equal(core_host_sent(&host, 3, MESSAGE_VOTE)->vote.disrupt, transferred && term > 4);
+	/* Neither a late vote nor a pre-vote elects it. */
+	const struct message late = core_vote_result(2, 4, false, true), next = core_vote_result(3, 5, true, true);
+	assert_int_equal(core_host_receive(&host, &late, NULL, 0), 0);
+	assert_int_equal(core_host_receive(&host, &next, NULL, 0), 0);
+	assert_int_equal(core_role(host.core), CORE_CANDIDATE);
+	assert_true(core_term(host.core) > 4);
+	core_host_finish(&host);
+	return term;
+}
+
+static void s13_a_candidate_that_has_lost_asks_before_it_raises_the_term(void **state)
+{
+	shims_off = SHIM_13;
+	assert_int_equal(term_after_losing(false), 6);
+	assert_int_equal(term_after_losing(true), 6);
+	shims_off = 0;
+	assert_int_equal(term_after_losing(false), 4);
+	assert_int_equal(term_after_losing(true), 4);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -454,6 +492,7 @@ int main(void)
 		SHIM_TEST(s9_an_only_voter_begins_a_term),
 		SHIM_TEST(s10_a_follower_that_cannot_stand_votes_for_who_can),
 		SHIM_TEST(s11_who_is_no_voter_votes_as_it_may_be_one_by_now),
+		SHIM_TEST(s13_a_candidate_that_has_lost_asks_before_it_raises_the_term),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }
