@@ -221,6 +221,13 @@ static void leadership_is_not_handed_to_one_that_lacks_entries(void **state)
 
 #define SHIM_TEST(name) cmocka_unit_test_teardown(name, shims_on)
 
+static void a_candidate_repeats_the_pre_vote_at_its_timeout(void **state)
+{
+	assert_true(shim_repeats_pre_vote(true, 500, 500));
+	assert_false(shim_repeats_pre_vote(true, 499, 500));
+	assert_false(shim_repeats_pre_vote(false, 500, 500));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -237,6 +244,7 @@ int main(void)
 		SHIM_TEST(a_follower_forgets_its_leader_when_it_would_stand),
 		SHIM_TEST(who_is_no_voter_is_let_vote),
 		SHIM_TEST(leadership_is_not_handed_to_one_that_lacks_entries),
+		SHIM_TEST(a_candidate_repeats_the_pre_vote_at_its_timeout),
 		SHIM_TEST(shims_that_are_switched_off_do_nothing),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
