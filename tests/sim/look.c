@@ -175,7 +175,8 @@ bool look_knows_damage(const struct cluster *cluster)
 	for (uint32_t id = 0; log_archive_first(cluster->log, id, &span); id = span.log + 1)
 		if (log_archive_lacks(cluster->log, &span))
 			return true;
-	return archive.unreadable > 0 || look_damaged(cluster) || look_lacks_entries(cluster);
+	return archive.unreadable > 0 || look_damaged(cluster) || look_lacks_entries(cluster) ||
+	       log_base_lost(cluster->log);
 }
 
 bool look_lacks_entries(const struct cluster *cluster)
