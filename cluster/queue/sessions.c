@@ -211,6 +211,10 @@ static int resume(struct queue_session *session, struct ticket *ticket, const st
 	    ticket->attempt != update->attempt || (ticket->session != NULL && !acks && update->kind != UPDATE_HAS))
 		return -ECANCELED;
 	attach(session, ticket, update);
+	if (late && ticket->state == TICKET_FAILED) { /* that failure will never count */
+		free(ticket->reason);
+		ticket->reason = NULL;
+	}
 	if (late)
 		ticket_move(ticket, TICKET_OUT);
 	return 0;

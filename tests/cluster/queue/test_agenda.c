@@ -55,6 +55,31 @@ static void times_attempts_and_reasons_survive_elections(void **state)
 	jobs_expect_after(jobs_ask(1), began_ms + 60000 - cluster_now(several_cluster(&several, 0)), 0, 2);
 }
 
+static void a_timeout_that_a_late_ok_withdraws_leaves_the_last_reason(void **state)
+{
+	struct service_word ok;
+	struct told retain = {.command.kind = SERVICE_RETAIN};
+	found(3, 1);
+	JOBS_DELIVER(.timeout_ns = SECOND_NS);
+	assert_int_equal(jobs_say(1, jobs_take(1, 0, 1), "retry later busy"), 0);
+	struct service_take *take = jobs_take(1, 0, 2);
+	several_pass(&several, 800);
+	several.stalled[0] = true; /* the leader stores no outcome while it writes */
+	several_tell(&several, 0, &retain);
+	several_pass(&several, 500);
+	assert_int_equal(take->status, -ECANCELED);
+	assert_int_equal(COMMAND(0, FIND_FAILING, .failing = rows), 1);
+	assert_int_equal(rows[0].attempts, 1);
+	assert_string_equal(rows[0].reason, "busy");
+	assert_int_equal(service_word_parse(&ok, "ok", 2, NULL), 0);
+	assert_int_equal(service_take_say(many_service(1), take, &ok), 0);
+	several_settle(&several);
+	assert_int_equal(COMMAND(0, FIND_FAILING, .failing = rows), 1);
+	assert_string_equal(rows[0].reason, "busy");
+	several.stalled[0] = false;
+	assert_int_equal(jobs_outcome(take), 0);
+}
+
 static void a_failed_mark_keeps_its_time_and_becomes_a_slip_after_the_raise(void **state)
 {
 	jobs_found(1, 2);
@@ -427,6 +452,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		several_test(times_attempts_and_reasons_survive_elections),
+		several_test(a_timeout_that_a_late_ok_withdraws_leaves_the_last_reason),
 		several_test(a_failed_mark_keeps_its_time_and_becomes_a_slip_after_the_raise),
 		several_test(release_with_a_time_costs_no_attempt_and_holds_nothing_back),
 		several_test(a_job_that_has_failed_and_is_then_put_off_counts_as_both),
