@@ -63,6 +63,7 @@ struct part {
 	struct request *request;
 	struct service_bytes batch;
 	struct service_read *stat; /* reads the append's time, if the log uses append times */
+	uint64_t producer;         /* its id, or 0 */
 	bool oldest;               /* this is its producer's oldest unacknowledged batch (rewind.h) */
 };
 
@@ -71,6 +72,31 @@ struct produce {
 	uint32_t count, begun, pending; /* parts in all, parts handled so far, and parts that await a callback */
 	bool confirmed;                 /* the leader was asked about a partition that is unknown here */
 };
+
+/* ---- Gaps after a change of the leader ---- */
+
+/* Returns NULL for a lone voter, which has no other leader before it. */
+static struct kafka_lead *current_lead(struct kafka *kafka)
+{
+	struct service_state state;
+	service_state(kafka->service, &state);
+	if (kafka->lead.term != state.term)
+		kafka->lead = (struct kafka_lead){.term = state.term, .first_producer = UINT64_MAX};
+	return state.voters > 1 ? &kafka->lead : NULL;
+}
+
+/* The error that caused a gap may have come from the last leader: while one thread of librdkafka handles it, another
+ * can already send the next batch here. Told of the gap, the library stops for good, or begins a new epoch and may
+ * repeat records. So a term's first such gap counts as that error. */
+static bool expect_gap(struct kafka *kafka, uint64_t producer, uint64_t now_ms)
+{
+	struct kafka_lead *const lead = current_lead(kafka);
+	if (lead == NULL || producer >= lead->first_producer)
+		return false;
+	if (lead->gaps_end_ms == 0)
+		lead->gaps_end_ms = now_ms + GAP_EXPECTED_MS;
+	return now_ms < lead->gaps_end_ms;
+}
 
 /* ---- Answers ---- */
 
@@ -92,6 +118,9 @@ static void finish(struct request *request)
 		} else if (*error == KAFKA_OUT_OF_ORDER_SEQUENCE_NUMBER && connection->produce_error != KAFKA_OK &&
 		           now_ms < connection->produce_error_ms + GAP_EXPECTED_MS) {
 			*error = connection->produce_error;
+		} else if (*error == KAFKA_OUT_OF_ORDER_SEQUENCE_NUMBER &&
+		           expect_gap(request->kafka, produce->parts[i].producer, now_ms)) {
+			*error = KAFKA_NOT_LEADER_OR_FOLLOWER;
 		}
 		if (*error == KAFKA_STORAGE_ERROR && request->version < 4)
 			*error = KAFKA_NOT_LEADER_OR_FOLLOWER;
@@ -405,6 +434,7 @@ static void start(struct request *request)
 			*part = (struct part){.topic = topic, .answer = partition, .request = request};
 			part->batch = from->partitions.items[k].batch;
 			const struct rewind_batch arrival = arrival_of(request, part);
+			part->producer = arrival.producer.id;
 			part->oldest = rewind_arrive(&request->kafka->rewinds, &arrival, listener_now(request->kafka));
 		}
 	}
@@ -448,6 +478,9 @@ static void on_issued(struct service_command *command, void *arg)
 	const char *reason = command->status == -EPROTONOSUPPORT ? request_reason(request) : NULL;
 	if (reason != NULL)
 		conn_tell(request->connection, NULL, reason);
+	struct kafka_lead *const lead = current_lead(request->kafka);
+	if (command->status == 0 && lead != NULL && command->id < lead->first_producer)
+		lead->first_producer = command->id;
 	answer_producer(request, command->status == 0 ? KAFKA_OK : KAFKA_COORDINATOR_LOAD_IN_PROGRESS);
 }
 

@@ -10,7 +10,7 @@ import sys
 import search_path  # noqa: F401
 from cluster import ClusterTest
 from kafka_groups import Group
-from kafka_raw import PORT
+from kafka_raw import PORT, Raw, batch, record
 from member import main, read, soak
 from wait import until
 
@@ -110,6 +110,25 @@ class Failover(ClusterTest):
             if i < 2 * ROUNDS:
                 self.assertEqual(self.rebalances(), rebalances, f"change {i} was planned")
         print("rebalances after kills:", {name: count - rebalances[name] for name, count in self.rebalances().items()})
+
+    def test_a_batch_that_overtakes_one_at_the_last_leader_is_retried(self):
+        def send(raw, producer, sequence):
+            return raw.produce("t", batch(record(b"%d" % sequence), producer=(producer, 0, sequence)))
+        os.mkdir(self.member.path("t"))
+        first, second = (Raw(f"{self.net}.{number}") for number in (1, 2))
+        self.addCleanup(first.close)
+        self.addCleanup(second.close)
+        producer = second.producer()
+        for sequence in 0, 3:  # each term anew
+            self.let_lead(self.members[0])
+            self.assertEqual(send(first, producer, sequence), (0, sequence))
+            self.let_lead(self.members[1])
+            self.assertEqual(send(first, producer, sequence + 1), (6, -1))
+            self.assertEqual(send(second, producer, sequence + 2), (6, -1))
+            self.assertEqual(send(second, second.producer(), 1), (45, -1))
+            for again in sequence + 1, sequence + 2:
+                self.assertEqual(send(second, producer, again), (0, again))
+            until(lambda: send(second, producer, 9) == (45, -1), 60, "a gap that stays is reported")
 
 
 if __name__ == "__main__":
