@@ -6,7 +6,7 @@
 #include "net/kafka/records/records.h"
 
 const struct api *const apis[] = {
-	&produce_api, &fetch_api, &list_offsets_api, &metadata_api, &apis_versions, &produce_init_api,
+	&produce_api, &fetch_api, &list_offsets_api, &metadata_api, &apis_versions, &producer_api,
 	&login_handshake_api, &login_authenticate_api, &admin_create_topics_api, &admin_delete_topics_api,
 	&admin_create_partitions_api, &admin_delete_records_api, &admin_describe_configs_api, &admin_alter_configs_api,
 	&admin_revise_configs_api, &admin_reassign_api, &admin_list_reassignments_api, &metadata_cluster_api,

@@ -76,6 +76,7 @@ struct kafka {
 	STAILQ_HEAD(, request) stalled;   /* Produce requests waiting for queue space or the next tick */
 	bool awaits_room;                 /* a callback of service_ready is pending */
 	struct rewind_table rewinds;
+	/* producer.c */
 	struct kafka_lead {
 		uint64_t term;
 		uint64_t first_producer; /* the first id that was issued here in that term, or UINT64_MAX */
