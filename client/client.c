@@ -104,6 +104,7 @@ static void set_tick(struct client *client)
 static void turn(struct client *client)
 {
 	set_tick(client);
+	denial_turn(client);
 	exchanges_settle(client);
 	if (client->binding.replaced) {
 		tasks_end(client);
@@ -300,6 +301,7 @@ int client_open(struct client **made, struct uv_loop_s *loop, const struct clien
 	client->service.ops = &service_ops;
 	client->service.is_remote = true;
 	client->loop = loop;
+	client->credentials.client = client;
 	client->deadline_ms = options->deadline_ms != 0 ? options->deadline_ms : CLIENT_DEADLINE_MS;
 	struct trace_context caller;
 	if (options->traceparent != NULL &&

@@ -94,6 +94,8 @@ bool client_can_chain(const struct client *client);
  * - a lock goes on at another server when one fails. It ends with -ENOLCK just before the lease that a server has last
  *   confirmed runs out. The server names the holder; only its pid is passed on. client_close waits up to a second for
  *   unlocks;
+ * - all of these go on when the token or certificate is replaced (denial.h). Once the server denies the current one,
+ *   service_withholds_log is true for the watched logs, and watches are called, until it accepts one again;
  * - a read by key without `fresh` still sees all records that the client knows of, such as its own;
  * - -EREMCHG, refused: another cluster has taken the place of the one that the client first reached. That is final: it
  *   is also the state's failure, watches are called, and holds end with it. Open a new client;

@@ -44,9 +44,11 @@ static int take_token(struct credentials *credentials, char *text, size_t read_s
 	for (size_t i = 0; i < size; i++)
 		if (text[i] <= ' ' || text[i] > '~')
 			return clog_error_set(err, -EINVAL, "%s: invalid character in the token at byte %zu", path, i);
-	memcpy(credentials->token, BEARER, sizeof BEARER - 1);
-	memcpy(credentials->token + sizeof BEARER - 1, text, size);
-	credentials->token[sizeof BEARER - 1 + size] = '\0';
+	char *const token = mempcpy(credentials->token, BEARER, sizeof BEARER - 1);
+	if (token[0] != '\0' && (strlen(token) != size || memcmp(token, text, size) != 0))
+		credentials->identity++;
+	memcpy(token, text, size);
+	token[size] = '\0';
 	return 0;
 }
 
@@ -79,6 +81,8 @@ static void load_tls(void *arg, const struct fileset *files)
 	credentials->tls_refusal.code = 0;
 	if (tls_context_parse(&tls, credentials->tls_folder, files, optional, &credentials->tls_refusal) != 0)
 		return;
+	if (!optional && strcmp(tls_context_identity(tls)->name, tls_context_identity(credentials->tls)->name) != 0)
+		credentials->identity++;
 	tls_context_unref(credentials->tls);
 	credentials->tls = tls;
 	credentials->certified = tls_context_identity(tls) != NULL;
@@ -91,6 +95,11 @@ static const struct clog_error *refusal_of(const struct credentials *credentials
 	return credentials->tls_refusal.code != 0 ? &credentials->tls_refusal : &credentials->token_refusal;
 }
 
+static void on_checked(void *arg)
+{
+	client_soon(((struct credentials *)arg)->client);
+}
+
 int credentials_load(struct credentials *credentials, const char *tls_folder, const char *token_file,
                      struct clog_error *err)
 {
@@ -99,6 +108,7 @@ int credentials_load(struct credentials *credentials, const char *tls_folder, co
 		return clog_error_set(err, -ENOMEM, "out of memory");
 	credentials->tls_watch = (struct fileset_watch){credentials->tls_folder, TLS_FILES, load_tls, credentials};
 	credentials->token_watch = (struct fileset_watch){credentials->token_file, "", load_token, credentials};
+	credentials->tls_watch.checked = credentials->token_watch.checked = on_checked;
 	fileset_load(&credentials->tls_watch);
 	fileset_load(&credentials->token_watch);
 	const struct clog_error *const refusal = refusal_of(credentials);
@@ -134,11 +144,26 @@ void credentials_finish(struct credentials *credentials)
 	credentials->tls_folder = credentials->token_file = NULL;
 }
 
+bool credentials_check(struct credentials *credentials, uint64_t number)
+{
+	const uint64_t now_ms = client_now(credentials->client);
+	const bool by_token = credentials->token_file != NULL;
+	struct fileset_watch *const watch = by_token ? &credentials->token_watch : &credentials->tls_watch;
+	if (credentials->checks < number && !fileset_is_looking(watch)) {
+		credentials->checks++;
+		credentials->check_ms = now_ms;
+		fileset_look(watch, (by_token ? &credentials->token_refusal : &credentials->tls_refusal)->code != 0);
+	}
+	return credentials->checks > number || !fileset_is_looking(watch) ||
+	       now_ms >= credentials->check_ms + CLIENT_CHECK_MS;
+}
+
 void credentials_look(struct credentials *credentials, uint64_t now_ms)
 {
 	if (now_ms < credentials->looked_ms + LOOK_MS)
 		return;
 	credentials->looked_ms = now_ms;
-	fileset_look(&credentials->tls_watch, credentials->tls_refusal.code != 0);
-	fileset_look(&credentials->token_watch, credentials->token_refusal.code != 0);
+	credentials_check(credentials, credentials->checks + 1);
+	if (credentials->token_file != NULL)
+		fileset_look(&credentials->tls_watch, credentials->tls_refusal.code != 0);
 }

@@ -12,16 +12,24 @@ static_assert(CLIENT_ANSWER_SIZE_MAX <= FRAMING_SIZE_MAX, "every answer is a mes
 
 /* ---- What is to be told ---- */
 
-static void ripen(struct exchange *exchange)
+void exchange_ripen(struct exchange *exchange)
 {
 	struct client *client = exchange->client;
-	if (exchange->ripe_place != NULL)
+	if (exchange->ripe_place != NULL || exchange->denial.place != NULL)
 		return;
 	exchange->ripe = NULL;
 	exchange->ripe_place = client->ripe_last;
 	*client->ripe_last = exchange;
 	client->ripe_last = &exchange->ripe;
 	client_soon(client);
+}
+
+/* Bytes of the exchange have come, or its end. */
+static void arrive(struct exchange *exchange)
+{
+	if (exchange->denial.place == NULL)
+		exchange->denial.check = exchange->client->credentials.checks + 1;
+	exchange_ripen(exchange);
 }
 
 static void unripen(struct exchange *exchange)
@@ -53,6 +61,10 @@ static void tell_messages(struct exchange *exchange)
 		/* Not framing_take, which may free what the owner is about to read. */
 		exchange->input.begin += FRAMING_HEAD_SIZE + message.size;
 		exchange->kind->message(exchange, message.data, message.size);
+		if (exchange->denial.place != NULL) {
+			exchange->input.begin -= FRAMING_HEAD_SIZE + message.size;
+			return;
+		}
 	}
 }
 
@@ -63,8 +75,9 @@ void exchanges_settle(struct client *client)
 		unripen(exchange);
 		if (exchange->kind->message != NULL)
 			tell_messages(exchange);
-		if (!exchange->closed)
+		if (!exchange->closed || exchange->denial.place != NULL || !denial_settle(exchange))
 			continue;
+		unripen(exchange); /* a message may have broken it */
 		exchange->closed = false;
 		if (exchange->outcome.error == -EREMCHG)
 			binding_refused(client);
@@ -94,6 +107,7 @@ int exchange_start(struct exchange *exchange, const struct exchange_kind *kind, 
 		return rc;
 	}
 	CHAIN_JOIN(server->exchanges, exchange, next, place);
+	denial_begin(exchange);
 	server_soon(server);
 	return 0;
 }
@@ -118,6 +132,7 @@ void exchange_cancel(struct exchange *exchange)
 	}
 	leave(exchange);
 	unripen(exchange);
+	CHAIN_LEAVE(exchange, denial.next, denial.place);
 	exchange->closed = false;
 }
 
@@ -179,7 +194,7 @@ void exchange_data(struct exchange *exchange, const void *data, size_t size)
 	         2 * (FRAMING_HEAD_SIZE + exchange->kind->answer_size_max) + CHANNEL_INPUT_SIZE)
 		refuse(exchange, -EPROTO, "the server sent more data than was requested");
 	else if (exchange->kind->message != NULL)
-		ripen(exchange);
+		arrive(exchange);
 	else
 		(void)framing_expect(input, first.size); /* the next framing_add meets a lack of memory, too */
 }
@@ -196,7 +211,7 @@ void exchange_closed(struct exchange *exchange, uint32_t error)
 	}
 	leave(exchange);
 	exchange->closed = true;
-	ripen(exchange);
+	arrive(exchange);
 }
 
 void exchange_broken(struct exchange *exchange, int status, const char *sentence)
@@ -207,5 +222,5 @@ void exchange_broken(struct exchange *exchange, int status, const char *sentence
 	snprintf(outcome->message, sizeof outcome->message, "%s", sentence);
 	leave(exchange);
 	exchange->closed = true;
-	ripen(exchange);
+	arrive(exchange);
 }

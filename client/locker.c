@@ -15,7 +15,6 @@
 #define USUAL_LEASE_MS 5000U /* the lease to assume until a server has reported one */
 #define CHECKS 12U           /* how often the client asks for the remaining lease, per lease period */
 #define RECONNECT_MS 100U    /* the longest pause between attempts, while a held lock has no call */
-#define ACCEPTED_MS 500U     /* a call that has lasted this long must have passed authentication */
 #define SILENCE_MS 5000U     /* after this much silence, a server drops a call and lets its locks' lease run out */
 #define CLOSE_MS 1000U
 #define ANSWER_SIZE_MAX 1024U
@@ -205,6 +204,9 @@ static void hear(struct locker *locker, const Clog__V1__LockResponse *response)
 {
 	struct wish *const *found = tfind(&response->token, &locker->tree, compare);
 	struct wish *wish = found != NULL ? *found : NULL;
+	const int status = service_error_named(response->error, strlen(response->error))->code;
+	if (status == -EACCES && !denial_stands(&locker->exchange, "lacks the right 'produce' or 'consume' for a lock"))
+		return;
 	locker->echo_ms = MIN(response->clock, client_now(locker->exchange.client));
 	locker->safe_ms = locker->echo_ms + response->lease_ms;
 	locker->lease_ms = MAX(locker->lease_ms, response->lease_ms);
@@ -218,7 +220,6 @@ static void hear(struct locker *locker, const Clog__V1__LockResponse *response)
 		table_learn(&locker->exchange.client->table, wish->log, MAX(response->log_end, 1) - 1, 0);
 		confirm(locker, wish);
 	} else if (wish != NULL && response->event == EVENT(ENDED)) {
-		const int status = service_error_named(response->error, strlen(response->error))->code;
 		const bool resuming = !wish->granted && wish->grant != 0;
 		if (status == -EOVERFLOW && wish->lock->state != SERVICE_LOCK_OVER)
 			pool_refuse_fixed(&server_rule, &wish->lock->user);
@@ -256,8 +257,6 @@ static void ended(struct exchange *exchange)
 	const int error = !too_old                                          ? outcome_error(outcome)
 	                  : client->view.state.level >= SERVICE_LOCKS_LEVEL ? -EHOSTUNREACH
 	                                                                    : -EPROTONOSUPPORT;
-	/* Access was denied after the call had been accepted: the token may have expired, so retry with a new one. */
-	const bool expired = error == -EACCES && client_now(client) >= exchange->begun_ms + ACCEPTED_MS;
 	if (error != 0)
 		client_say(client, roster_find(client, locker->asked),
 		           too_old ? "the server runs an old version of clog that does not support " CLIENT_NO_LOCKS
@@ -269,7 +268,7 @@ static void ended(struct exchange *exchange)
 	                   client_wait(client, &locker->wait_ms, CLIENT_AGAIN_MIN_MS, RECONNECT_MS);
 	if (error == 0 && exchange->sent_all)
 		forget_unlocks(locker, UINT64_MAX, UINT64_MAX);
-	else if (error != 0 && !outcome->broken && !expired && !task_may_pass(error))
+	else if (error != 0 && !outcome->broken && !task_may_pass(error))
 		finish_all(locker, error);
 }
 

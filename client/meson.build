@@ -1,4 +1,4 @@
-client_lib = static_library('client', 'batches.c', 'binding.c', 'changes.c', 'claims.c', 'client.c', 'credentials.c', 'exchange.c', 'frames.c', 'numbers.c', 'order.c',
+client_lib = static_library('client', 'batches.c', 'binding.c', 'changes.c', 'claims.c', 'client.c', 'credentials.c', 'denial.c', 'exchange.c', 'frames.c', 'numbers.c', 'order.c',
   'known.c', 'layout.c', 'listing.c', 'locker.c', 'outcome.c', 'range.c', 'reading.c', 'redrive.c', 'refresh.c', 'roster.c',
   'rows.c', 'server.c', 'table.c', 'takes.c', 'takes_jobs.c', 'task.c', 'topics.c', 'view.c', include_directories: root,
   implicit_include_directories: false,

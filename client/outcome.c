@@ -95,6 +95,8 @@ static int http_error(int http)
 
 int outcome_error(const struct outcome *outcome)
 {
+	if (outcome->is_repeatable)
+		return -EHOSTUNREACH;
 	if (outcome->broken)
 		return outcome->error;
 	if (outcome->status == 0)

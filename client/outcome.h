@@ -7,6 +7,7 @@
 
 #define OUTCOME_MESSAGE_SIZE 544u /* bytes of what is kept of a sentence, the NUL included */
 #define OUTCOME_UNIMPLEMENTED 12  /* gRPC's status for a method that the server lacks */
+#define OUTCOME_UNAUTHENTICATED 16 /* and for a missing or invalid credential */
 
 enum outcome_appended { OUTCOME_UNSAID, OUTCOME_REFUSED, OUTCOME_UNKNOWN };
 
@@ -16,6 +17,7 @@ struct outcome {
 	int error;      /* negative errno: the trailer's, or of the connection; 0: none has come */
 	bool broken;    /* the connection has ended before the call */
 	bool untouched; /* and the server has said that it did nothing */
+	bool is_repeatable; /* a denial that is not final (denial.h), and so comes to -EHOSTUNREACH */
 	enum outcome_appended appended;
 	char message[OUTCOME_MESSAGE_SIZE];
 };

@@ -17,6 +17,7 @@
 #include "client/claims.h"
 #include "client/client.h"
 #include "client/credentials.h"
+#include "client/denial.h"
 #include "client/locker.h"
 #include "client/outcome.h"
 #include "client/refresh.h"
@@ -99,6 +100,7 @@ struct exchange {
 	bool sent_all; /* of one that sends */
 	bool closed; /* the end is to be told */
 	struct outcome outcome;
+	struct denial denial;
 };
 
 /* Begins a call at a server that is open. -ENOMEM, -EHOSTUNREACH (the server takes no more). timeout_ms 0: none. */
@@ -121,6 +123,8 @@ void exchange_data(struct exchange *exchange, const void *data, size_t size);
 void exchange_closed(struct exchange *exchange, uint32_t error);
 /* Its connection is over. */
 void exchange_broken(struct exchange *exchange, int status, const char *sentence);
+/* Has exchanges_settle look at it, unless it waits in client->denied. */
+void exchange_ripen(struct exchange *exchange);
 /* Tells what is to be told. */
 void exchanges_settle(struct client *client);
 
@@ -155,6 +159,8 @@ struct server {
 	struct exchange *exchanges;
 	bool going; /* it has said that it takes no more */
 	char refusal[OUTCOME_MESSAGE_SIZE]; /* why it has just refused a call for lack of room; else empty */
+	uint64_t identity;                  /* credentials.identity when the connection was begun */
+	uint64_t renew_ms;                  /* after server_renew: when the connection ends at the latest; else 0 */
 	bool pinged;
 	bool heard;        /* since it was connected */
 	uint64_t since_ms; /* when the connection was begun */
@@ -173,6 +179,8 @@ int server_create(struct server **server, struct client *client, const char *add
 void server_destroy(struct server *server);
 /* Begins to connect, where it does not and it is time to. */
 void server_connect(struct server *server);
+/* Replaces the connection, to show a new certificate. Calls that are under way get a moment to finish. */
+void server_renew(struct server *server);
 /* Whether calls can be made. */
 bool server_open(const struct server *server);
 /* Something is to be sent. */
@@ -202,6 +210,8 @@ struct server *roster_pick(struct client *client, bool leader, uint64_t avoid);
 struct server *roster_next(struct client *client, uint64_t serial);
 /* Whether the leader is open. */
 bool roster_leads(const struct client *client);
+/* Whether the server with that serial has the last word on rights: it leads, or the leader is not open. */
+bool roster_decides(struct client *client, uint64_t serial);
 void roster_tick(struct client *client, uint64_t now_ms);
 /* Ends the pauses before new connections by that time. */
 void roster_hasten(struct client *client, uint64_t latest_ms);
@@ -378,6 +388,7 @@ struct view {
 	char kafka_fault[SERVICE_HEALTH_SIZE], queue_fault[SERVICE_HEALTH_SIZE], backup_warning[SERVICE_HEALTH_SIZE];
 	char mount_caveats[2 * SERVICE_HEALTH_SIZE];
 	char full_cause[SERVICE_HEALTH_SIZE];
+	char denial[CLOG_ERROR_TEXT_SIZE]; /* what service.denial points to */
 	bool with_mounts;           /* as in the options */
 	bool with_notes;            /* likewise */
 	struct service_notes *notes; /* the last State.reader_notes that had any, or NULL */
@@ -441,6 +452,7 @@ struct client {
 	unsigned open_handles; /* and the channels: what is closed before it is freed */
 	struct roster roster;
 	struct exchange *ripe, **ripe_last; /* of which something is to be told */
+	struct exchange *denied;            /* that wait for a check of the credentials */
 	struct task *tasks, **tasks_last;   /* oldest first */
 	struct pool task_pool;              /* the tasks that have a user */
 	struct numbers numbers;

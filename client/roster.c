@@ -235,6 +235,12 @@ bool roster_leads(const struct client *client)
 	return false;
 }
 
+bool roster_decides(struct client *client, uint64_t serial)
+{
+	const struct server *const server = roster_find(client, serial);
+	return !roster_leads(client) || (server != NULL && server->member == client->view.state.leader);
+}
+
 void roster_tick(struct client *client, uint64_t now_ms)
 {
 	const struct roster *roster = &client->roster;

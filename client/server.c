@@ -11,6 +11,7 @@
 #include <string.h>
 
 #define SLOW_RATE 100u /* bytes a millisecond: a large call has the time that it takes at this rate */
+#define RENEW_MS 500u  /* how long server_renew waits for answers; holds, jobs and locks outlast that */
 #define RIGHT_PORT "the port of clogd's --grpc (usually " CLIENT_PORT ")"
 #define CLOSED "the server closed the connection immediately; use " RIGHT_PORT ", not that of --http, --kafka or --peer"
 
@@ -28,6 +29,7 @@ static void drop(struct server *server, int status, const char *sentence)
 	server->channel = NULL;
 	server->state = SERVER_IDLE;
 	server->going = server->pinged = false;
+	server->renew_ms = 0;
 	server->refusal[0] = '\0';
 }
 
@@ -111,6 +113,7 @@ void server_connect(struct server *server)
 	struct client *client = server->client;
 	if (server->state != SERVER_IDLE || client_now(client) < server->again_ms)
 		return;
+	server->identity = client->credentials.identity;
 	if (server->is_local) {
 		dial_locally(server);
 		return;
@@ -243,6 +246,14 @@ int server_create(struct server **made, struct client *client, const char *addre
 	return 0;
 }
 
+void server_renew(struct server *server)
+{
+	if (!server_open(server))
+		return;
+	server->going = true;
+	server->renew_ms = client_now(server->client) + RENEW_MS;
+}
+
 bool server_open(const struct server *server)
 {
 	return server->state == SERVER_OPEN && !server->going;
@@ -288,7 +299,9 @@ static void look(struct server *server, uint64_t now_ms)
 	note_slow(server, now_ms);
 	if (server->pinged && channel_delivery(server->channel) == CHANNEL_SLOW) /* the ping is still on its way */
 		server->pinged_ms = now_ms;
-	if (server->going && server->exchanges == NULL) {
+	if (server->renew_ms != 0 && (!owes(server) || now_ms >= server->renew_ms)) {
+		drop(server, -ECONNRESET, "the client's certificate has changed; reconnecting");
+	} else if (server->going && server->exchanges == NULL) {
 		fail(server, -ECONNRESET, "the server closed the connection");
 	} else if (server->pinged && now_ms >= server->pinged_ms + CLIENT_PONG_MS) {
 		fail(server, -EHOSTUNREACH, "the server stopped responding");

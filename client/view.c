@@ -203,12 +203,54 @@ static void take(struct view *view, const Clog__V1__State *told)
 	take_members(view, told);
 }
 
+/* Shows the watched logs again, or withholds them for the reason in the client's sentence. */
+static void set_denied(struct client *client, bool denied)
+{
+	client->table.news |= denied || client->service.denial != NULL;
+	client->service.denial = denied ? memcpy(client->view.denial, client->sentence, sizeof client->sentence) : NULL;
+}
+
+/* Whether a State hides the one log that the options name. That log then stays in the table, as withheld. */
+static bool hides_named_log(struct client *client, const Clog__V1__State *told)
+{
+	return !client->table.all && (told->withheld & SERVICE_WITHHELD_LOGS) != 0 &&
+	       table_named(&client->service, client->table.name) != NULL;
+}
+
+/* A State that may show less than the last one counts as a denial, since a hidden log can look like a removed one. */
+static bool stands(struct client *client, const Clog__V1__State *told)
+{
+	const struct table *const table = &client->table;
+	const bool named = hides_named_log(client, told);
+	const bool loses_default = (told->withheld & ~client->service.withheld & SERVICE_WITHHELD_DEFAULT_LOG) != 0;
+	const bool may_vacate = told->changes != NULL && (told->changes->n_vacated > 0 || table->unreported);
+	char lack[SERVICE_LOG_NAME_SIZE + 32];
+	if (!client->view.known || !(named || loses_default || may_vacate))
+		return true;
+	(void)snprintf(lack, sizeof lack, "has no rights on the log '%s'",
+	               named ? table->name : SERVICE_DEFAULT_LOG_NAME);
+	return denial_stands(&client->view.exchange, named || loses_default ? lack : NULL);
+}
+
+static int take_changes(struct client *client, const Clog__V1__State *told)
+{
+	const bool hidden = hides_named_log(client, told);
+	set_denied(client, hidden);
+	if (hidden)
+		table_rewatch(&client->table);
+	return told->changes != NULL && !hidden ? table_changes(&client->table, told->changes) : 0;
+}
+
 static void message(struct exchange *exchange, const void *data, size_t size)
 {
 	struct client *client = exchange->client;
 	struct view *view = &client->view;
 	Clog__V1__State *told = clog__v1__state__unpack(NULL, size, data);
-	if (told == NULL || (told->changes != NULL && table_changes(&client->table, told->changes) != 0)) {
+	if (told != NULL && !stands(client, told)) {
+		clog__v1__state__free_unpacked(told, NULL);
+		return;
+	}
+	if (told == NULL || take_changes(client, told) != 0) {
 		/* What it says cannot be read: another may be clearer. */
 		clog__v1__state__free_unpacked(told, NULL);
 		exchange_cancel(exchange);
@@ -268,6 +310,8 @@ static void ended(struct exchange *exchange)
 		client_say(client, server,
 		           exchange->outcome.message[0] != '\0' ? exchange->outcome.message : strerror(-error));
 	}
+	if (error == -EACCES && !exchange->outcome.broken && view->known && roster_decides(client, view->asked))
+		set_denied(client, true);
 	view->again_ms = client_now(client) +
 	                 client_wait(client, &view->wait_ms, CLIENT_AGAIN_MIN_MS, CLIENT_AGAIN_MAX_MS);
 	client_soon(client);
@@ -355,6 +399,7 @@ void view_turn(struct client *client)
 	const bool outdated = pace != view->asked_pace || view->described_changes != service_mounts_changes();
 	if ((outdated || client->binding.replaced) && view->exchange.server != NULL)
 		exchange_cancel(&view->exchange);
+	denial_update(&view->exchange); /* the new credential may see more */
 	move(client);
 	refresh_turn(client);
 	if (client->table.all || (pace == CLIENT_FOLLOWING && client->table.name[0] == '\0'))
@@ -370,7 +415,7 @@ void view_turn(struct client *client)
 	Clog__V1__WatchRequest request = CLOG__V1__WATCH_REQUEST__INIT;
 	request.log = client->table.name;
 	request.all_logs = client->table.all;
-	request.long_names = true;
+	request.long_names = request.takes_denials = true;
 	request.pace = (Clog__V1__WatchRequest__Pace)pace;
 	request.with_mounts = view->with_mounts;
 	request.with_notes = view->with_notes;

@@ -32,6 +32,13 @@ static void compose(struct fs *fs, uid_t user, int error, const char *cause, con
 	struct explain *const explain = &fs->explain;
 	if (cause == NULL && error == -EACCES && explain->denied == user && explain->denial[0] != '\0')
 		cause = explain->denial;
+	if (cause == NULL && error == -EACCES && fs->service->denial != NULL) {
+		(void)snprintf(text, REFUSALS_LINE_SIZE, "the server denies this mount: %s; %s", fs->service->denial,
+		               "put a valid token or certificate in place of the mount's");
+		return;
+	}
+	if (cause == NULL && error == -EIDRM && service_withholds(fs->service, SERVICE_WITHHELD_LOGS))
+		cause = "the log or reader was removed, or the mount's certificate or token has lost its rights on it";
 	const bool advises = usual->advice != NULL && (cause == NULL || strchr(cause, ';') == NULL);
 	(void)snprintf(text, REFUSALS_LINE_SIZE, "%s%s%s", cause != NULL ? cause : usual->cause, advises ? "; " : "",
 	               advises ? usual->advice : "");

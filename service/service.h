@@ -264,6 +264,7 @@ struct service {
 	size_t ready_count;
 	bool is_remote;    /* set by a client: every read takes a round trip */
 	unsigned withheld; /* set by a client: enum service_withheld */
+	const char *denial; /* set by a client: why its server shows it none of the watched logs; else NULL */
 	struct service_rounds rounds;
 	struct service_times times;
 	struct service_budget budgets[SERVICE_BUDGETS];

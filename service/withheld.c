@@ -23,7 +23,8 @@ bool service_withholds(const struct service *service, unsigned parts)
 
 bool service_withholds_log(const struct service *service, uint32_t log)
 {
-	return log == SERVICE_DEFAULT_LOG && service_withholds(service, SERVICE_WITHHELD_DEFAULT_LOG);
+	return service->denial != NULL ||
+	       (log == SERVICE_DEFAULT_LOG && service_withholds(service, SERVICE_WITHHELD_DEFAULT_LOG));
 }
 
 const char *service_withheld_name(enum service_withheld part)

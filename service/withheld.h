@@ -29,7 +29,7 @@ enum service_withheld {
 
 /* Whether the server hides any of these parts from this client. Always false at a member: use gate_withheld there. */
 bool service_withholds(const struct service *service, unsigned parts);
-/* Whether the server hides this log's offsets and settings, so that service_log gives placeholders for them. */
+/* Whether the server hides this log's offsets and settings, so that service_log gives placeholders or old values. */
 bool service_withholds_log(const struct service *service, uint32_t log);
 /* These describe one hidden part: as a metric's label, and as a sentence that names the missing right. Static. */
 const char *service_withheld_name(enum service_withheld part);

@@ -288,7 +288,7 @@ static bool token_grants(const struct auth_access *access, const struct auth_pri
 	for (size_t i = 0; i < access->token_count; i++)
 		if (strcmp(access->tokens[i].name, principal->name) == 0)
 			return token_serial(&access->tokens[i]) == principal->serial &&
-			       !is_over(access->tokens[i].until_s) && access->tokens[i].granted[action];
+			       access->tokens[i].granted[action];
 	return false;
 }
 

@@ -64,6 +64,8 @@ struct fileset_watch {
 	void (*changed)(void *arg, const struct fileset *set);
 	void *arg;
 	uint64_t stamp; /* the stamp of the files in use; the watch updates it */
+	/* Optional: called at the end of each check that has run in a child process, after changed(). */
+	void (*checked)(void *arg);
 	/* Private; must start as zeros. */
 	bool forced; /* the next check calls changed() even if nothing has changed */
 	struct errand errand;
@@ -76,6 +78,8 @@ void fileset_load(struct fileset_watch *watch);
  * process; if one is already running, `force` applies to the next check. In a program without errands (child processes)
  * it blocks, and calls changed() at once. */
 void fileset_look(struct fileset_watch *watch, bool force);
+/* Whether a check is running in a child process. */
+bool fileset_is_looking(const struct fileset_watch *watch);
 /* Stops the watch, so that changed() is not called again. A zeroed watch is allowed. */
 void fileset_unwatch(struct fileset_watch *watch);
 

@@ -33,9 +33,8 @@ static void deliver(struct fileset_watch *watch, const struct fileset *set)
 	watch->changed(watch->arg, set);
 }
 
-static void answered(void *arg, int status, const struct buffer *answer)
+static void take_answer(struct fileset_watch *watch, int status, const struct buffer *answer)
 {
-	struct fileset_watch *const watch = arg;
 	struct fileset set = {.error = status, .stamp = (uint64_t)status};
 	if (status != 0 && set.stamp != watch->stamp)
 		deliver(watch, &set);
@@ -45,6 +44,14 @@ static void answered(void *arg, int status, const struct buffer *answer)
 	set.files = (struct buffer){.data = answer->data, .size = answer->size - sizeof set};
 	deliver(watch, &set);
 	explicit_bzero(answer->data, answer->size);
+}
+
+static void answered(void *arg, int status, const struct buffer *answer)
+{
+	struct fileset_watch *const watch = arg;
+	take_answer(watch, status, answer);
+	if (watch->checked != NULL)
+		watch->checked(watch->arg);
 }
 
 /* Starts a check of the files in a child process. If memory runs out, the check is skipped. */
@@ -86,6 +93,11 @@ void fileset_look(struct fileset_watch *watch, bool force)
 		ask(watch, forced);
 	else if (forced || fileset_stamp(watch->path, watch->names) != watch->stamp)
 		fileset_load(watch);
+}
+
+bool fileset_is_looking(const struct fileset_watch *watch)
+{
+	return watch->errand.under_way;
 }
 
 void fileset_unwatch(struct fileset_watch *watch)

@@ -307,12 +307,31 @@ static void take_more(void *arg)
 	uv_stop(&log->loop);
 }
 
+static void take_end(struct service_command *command, void *arg)
+{
+	*(bool *)arg = true;
+}
+
+/* The loop runs only during calls, so a denial may be older than the present credentials or rights. */
+static bool is_still_denied(struct clog_log *log)
+{
+	struct service_command end = {.kind = SERVICE_END, .log = log->id};
+	bool answered = false;
+	if (service_command(log->service, &end, take_end, &answered) != 0)
+		return true;
+	while (!answered)
+		uv_run(&log->loop, UV_RUN_ONCE);
+	return end.status != 0;
+}
+
 /* Gives the log, unless no more records can come. */
 static int look(struct clog_log *log, struct service_log *found)
 {
 	if (client_replaced(log->client))
 		return -EREMCHG;
-	return service_withholds_log(log->service, log->id) ? -EACCES : service_log(log->service, log->id, found);
+	if (service_withholds_log(log->service, log->id) && is_still_denied(log))
+		return -EACCES;
+	return service_log(log->service, log->id, found);
 }
 
 /* Waits until the state says that the record is there. */

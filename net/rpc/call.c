@@ -326,6 +326,8 @@ void call_begin(struct call *call)
 		call_fail(call, -ESHUTDOWN);
 	} else if (call_admit(call) && is_ours(call)) {
 		call->method = method;
+		if (method == &watch_state)
+			watch_lapse(call);
 		if (!allow_call(call))
 			return;
 		if (request->timed || method->timeout_ms != 0)

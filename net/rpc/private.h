@@ -157,6 +157,7 @@ struct connection {
 	uint64_t gauged_ms, slow_ms; /* when its link was last looked at, and last found slow; 0: never */
 	int32_t upload;              /* the oldest call whose request was incomplete then; 0: none */
 	bool holds;                  /* a HoldReader call has come on it */
+	uint64_t lapsed_entry;       /* 1 + logs_entry when an old client's Watch was denied (watch_lapse); else 0 */
 	struct call *calls;
 	size_t call_count;
 	size_t input_size, output_size;

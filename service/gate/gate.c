@@ -116,6 +116,13 @@ bool gate_has(const struct gate_caller *caller, unsigned action, const char *log
 	return authorize(caller, action, log) == 0;
 }
 
+bool gate_keeps_lease(const struct gate_caller *caller, const char *log)
+{
+	struct auth_principal renewed = caller->principal;
+	renewed.until_s = 0;
+	return auth_authorize(caller->policy, &renewed, AUTH_CONSUME, log) == 0;
+}
+
 bool gate_is_undecided(const struct gate_caller *caller, const char *log)
 {
 	return authorize(caller, GATE_ANY, log) == -EAGAIN;
@@ -167,7 +174,10 @@ int gate_check(struct gate_caller *caller, unsigned action, const char *log)
 		              "authentication required: present a token or a client certificate");
 	if (is_over(principal))
 		return refuse(caller, -EKEYREJECTED, "the token has expired");
-	auth_refusal_on(caller->policy, principal, name, log, caller->refusal);
+	if (gate_token_has_ended(caller))
+		snprintf(caller->refusal, sizeof caller->refusal, "the token '%s' was revoked", principal->name);
+	else
+		auth_refusal_on(caller->policy, principal, name, log, caller->refusal);
 	return -EACCES;
 }
 

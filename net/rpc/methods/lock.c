@@ -170,13 +170,14 @@ static int take_over(struct call *call, const Clog__V1__LockRequest *request, co
 	return rc;
 }
 
-/* Checks the right to lock in a log. -EACCES affects only one lock; any other refusal finishes the call. */
+/* Checks the right to lock in a log. -EACCES affects only one lock; a revoked token, and any other
+ * refusal, finishes the call. */
 static int judge(struct call *call, const char *name)
 {
 	const int rc = gate_check(&call->caller, GATE_LOCK, name);
-	if (rc != -EACCES)
-		allow_verdict(call, rc);
-	return rc;
+	if (rc == -EACCES && !gate_token_has_ended(&call->caller))
+		return rc;
+	return allow_verdict(call, rc) ? 0 : -ECANCELED;
 }
 
 /* Handles LOCK, or UNLOCK of a lock that this call lacks. Returns false if the call is done or awaits the leader. */

@@ -8,6 +8,7 @@
 #include "service/mounts.h"
 #include "service/readers/notes.h"
 
+#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/param.h>
@@ -27,6 +28,7 @@ struct watch {
 	uint64_t members; /* the version that was told; 0: nothing was told yet */
 	struct changes changes;
 	bool with_mounts;           /* the client has asked for State.local_mounts */
+	bool takes_denials;         /* as in the request */
 	bool wants_notes;           /* the next State is to have State.reader_notes */
 	struct service_mount mount; /* the client's own, if it cannot lock for the cluster */
 };
@@ -178,6 +180,10 @@ static unsigned find_withheld(const struct call *call)
 {
 	const struct watch *watch = call->state;
 	const unsigned parts = SERVICE_WITHHELD_MEMBERS | SERVICE_WITHHELD_DEFAULT_LOG;
+	const char *const name = watch->changes.name;
+	if (!watch->changes.all && watch->takes_denials && name[0] != '\0')
+		return gate_withheld(&call->caller, parts) |
+		       (gate_has(&call->caller, GATE_ANY, name) ? 0 : SERVICE_WITHHELD_LOGS);
 	if (watch->changes.all && (watch->members == 0 || watch->urgent != call->rpc->members.urgent))
 		return gate_withheld(&call->caller, parts | SERVICE_WITHHELD_OF_LISTS);
 	return gate_withheld(&call->caller, parts) | (watch->withheld & SERVICE_WITHHELD_OF_LISTS);
@@ -259,8 +265,8 @@ static void tell(struct call *call)
 	service_state(call->rpc->service, &state);
 	if (!(told.withheld & SERVICE_WITHHELD_DEFAULT_LOG))
 		service_log(call->rpc->service, SERVICE_DEFAULT_LOG, &log);
-	else if (gate_is_undecided(&call->caller, RPC_LOG)) /* no denial: its followers go on at another member */
-		told.withheld &= watch->withheld | ~(unsigned)SERVICE_WITHHELD_DEFAULT_LOG;
+	if (watch->takes_denials && watch->withheld != told.withheld)
+		watch->changes.begun = false; /* the log may have been removed while it was hidden */
 	const bool new_members = watch->members != call->rpc->members.version || watch->withheld != told.withheld;
 	const uint32_t watched = watch->changes.told.id;
 	if (changes_next(&watch->changes, call, &report))
@@ -285,7 +291,9 @@ static void tell(struct call *call)
 	watch->told.duplicate = has_duplicate(&state) ? "some" : NULL; /* the address was borrowed */
 	watch->members = call->rpc->members.version;
 	watch->told_ms = rpc_now(call->rpc);
-	send_state(call, &told);
+	/* To a caller whose token has ended, all logs would look removed. Check last: it can expire at any moment. */
+	if (allow_call(call))
+		send_state(call, &told);
 }
 
 static bool is_due(const struct call *call)
@@ -327,6 +335,21 @@ void watch_tell(struct rpc *rpc, bool table_only)
 
 /* ---- The method ---- */
 
+void watch_lapse(struct call *call)
+{
+	Clog__V1__State told = CLOG__V1__STATE__INIT;
+	Clog__V1__LogChanges changes = CLOG__V1__LOG_CHANGES__INIT;
+	const uint64_t entry = call->connection->lapsed_entry;
+	if (entry == 0 || gate_is_undecided(&call->caller, NULL))
+		return;
+	call->connection->lapsed_entry = 0;
+	changes.complete_entry = entry - 1;
+	told.changes = &changes;
+	told.withheld = SERVICE_WITHHELD_MEMBERS | SERVICE_WITHHELD_DEFAULT_LOG | SERVICE_WITHHELD_OF_LISTS;
+	if (!gate_has(&call->caller, GATE_ANY, NULL))
+		call_reply(call, &told.base);
+}
+
 static void begin(struct call *call)
 {
 	call->unconfirmed = true;
@@ -360,6 +383,7 @@ static bool message(struct call *call, const void *data, size_t size)
 	watch->watching = true;
 	watch->pace = request->pace;
 	watch->with_mounts = request->with_mounts;
+	watch->takes_denials = request->takes_denials;
 	watch->wants_notes = request->with_notes;
 	call->rpc->followed_count++;
 	service_watch_log(call->rpc->service, &watch->watch, SERVICE_DEFAULT_LOG, on_more, call);
@@ -384,6 +408,8 @@ static void stop(struct call *call)
 	struct watch *watch = call->state;
 	if (watch == NULL || !watch->watching)
 		return;
+	if (call->error == -EACCES && !watch->takes_denials && !call->request.has_agent)
+		call->connection->lapsed_entry = call->rpc->members.state.logs_entry + 1;
 	service_unwatch(call->rpc->service, &watch->watch);
 	changes_stop(&watch->changes, call->rpc);
 	service_mount_remove(&watch->mount);
