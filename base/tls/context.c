@@ -51,6 +51,15 @@ static int read_certificates(const struct tls_source *source, const char *name, 
 	return *certificates != NULL ? 0 : clog_error_set(err, -ENOMEM, "out of memory");
 }
 
+/* Whether this is an intermediate CA whose own issuer is not among the trusted certificates. */
+static bool lacks_issuer(X509 *certificate, STACK_OF(X509) * trusted)
+{
+	for (int i = 0; i < sk_X509_num(trusted); i++)
+		if (X509_check_issued(sk_X509_value(trusted, i), certificate) == X509_V_OK)
+			return false;
+	return X509_check_ca(certificate) != 0;
+}
+
 static int take_authorities(struct tls_context *context, const struct tls_source *source, STACK_OF(X509) * given,
                             struct clog_error *err)
 {
@@ -65,6 +74,10 @@ static int take_authorities(struct tls_context *context, const struct tls_source
 		X509 *certificate = sk_X509_value(certificates, i);
 		if (!X509_STORE_add_cert(store, certificate) || !SSL_CTX_add_client_CA(ssl, certificate))
 			rc = clog_error_set(err, -EBADMSG, "%s/%s: %s", source->folder, name, tls_reason());
+		/* Only then may a chain end below a root, since that skips the root's expiry and constraints. The flag
+		 * is not the store's, where it would also shorten the chain that this side sends. */
+		if (lacks_issuer(certificate, certificates))
+			X509_VERIFY_PARAM_set_flags(SSL_CTX_get0_param(ssl), X509_V_FLAG_PARTIAL_CHAIN);
 		if (context->anonymous && tls_seconds_of(X509_get0_notAfter(certificate)) > context->expiry.end_s)
 			take_expiry(&context->expiry, certificate, source, TLS_CA);
 	}
@@ -123,6 +136,7 @@ static int check_own(struct tls_context *context, const struct tls_source *sourc
 		return clog_error_set(err, -ENOMEM, "out of memory");
 	}
 	const char *const name = tls_source_name(source, TLS_CERTIFICATE);
+	X509_STORE_CTX_set_flags(check, X509_VERIFY_PARAM_get_flags(SSL_CTX_get0_param(context->ssl)));
 	int right = X509_verify_cert(check);
 	int reason = X509_STORE_CTX_get_error(check);
 	if (right == 1)

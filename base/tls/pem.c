@@ -194,6 +194,23 @@ static int add_certificate(struct tls_parts *parts, X509 *certificate, struct cl
 	return rc;
 }
 
+/* Intermediate CAs that come without a member's or client's certificate are meant to be trusted. */
+static int trust_lone_intermediates(struct tls_parts *parts, struct clog_error *err)
+{
+	struct tls_identity identity;
+	for (int i = 0; i < sk_X509_num(parts->chain); i++) {
+		X509 *const certificate = sk_X509_value(parts->chain, i);
+		if (X509_check_ca(certificate) == 0 || tls_identity_of(certificate, &identity) == 0)
+			return 0;
+	}
+	if (!X509_add_certs(parts->chain, parts->authorities, X509_ADD_FLAG_UP_REF))
+		return clog_error_set(err, -ENOMEM, "out of memory");
+	sk_X509_pop_free(parts->authorities, X509_free);
+	parts->authorities = parts->chain;
+	parts->chain = NULL;
+	return 0;
+}
+
 static int take_parts(struct tls_parts *parts, BIO *text, struct clog_error *err)
 {
 	char *data;
@@ -212,6 +229,8 @@ static int take_parts(struct tls_parts *parts, BIO *text, struct clog_error *err
 		return clog_error_set(
 			err, -EBADMSG,
 			INPUT " is truncated or invalid: expected only PEM certificates and at most one key");
+	if (rc == 0 && parts->chain != NULL)
+		rc = trust_lone_intermediates(parts, err);
 	if (rc == 0 && parts->chain == NULL && (parts->key != NULL || parts->authorities == NULL))
 		return clog_error_set(err, -EBADMSG, INPUT " contains %s",
 		                      parts->key != NULL ? "a key without its certificate"

@@ -197,8 +197,8 @@ struct tls_renewal {
 int tls_renew(const char *authority, const struct tls_renewal *renewal, const char *folder, struct clog_error *err);
 
 /* Puts what a text in PEM has into a folder: self-signed certificates replace ca.pem, the others cert.pem, and a key, which
- * needs its certificate, key.pem. -EBADMSG for any other text; tls_context_load's error if the result would not load; -EACCES
- * if it would be somebody else's. */
+ * needs its certificate, key.pem. A text with nothing but CAs, intermediate or not, replaces ca.pem. -EBADMSG for any other
+ * text; tls_context_load's error if the result would not load; -EACCES if it would be somebody else's. */
 int tls_install(const char *folder, const char *text, size_t size, struct clog_error *err);
 
 /* Replaces another file of a folder in the same way. A new one is its owner's alone. It takes no lock. */

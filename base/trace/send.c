@@ -316,6 +316,7 @@ static bool load_authorities(void)
 	sender.authorities = X509_STORE_new();
 	if (sender.authorities == NULL)
 		return false;
+	X509_STORE_set_flags(sender.authorities, X509_V_FLAG_PARTIAL_CHAIN); /* as in libcurl's own store */
 	if (path != NULL)
 		X509_STORE_load_file(sender.authorities, path);
 	ERR_clear_error();
