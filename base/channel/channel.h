@@ -193,7 +193,10 @@ int channel_listen(struct uv_tcp_s *listener, const char *service, const char *l
  *
  * Looked up by c-ares, as an errand where there are any. Callbacks come from the loop, one at a time, and may call anything here,
  * resolver_destroy included. /etc/hosts, /etc/resolv.conf and /etc/nsswitch.conf are read anew for each lookup, so that
- * a process that lives for months follows the network it is in; search domains count. */
+ * a process that lives for months follows the network it is in; search domains count.
+ *
+ * If c-ares finds nothing, the C library is asked too, on a thread. It knows all sources of nsswitch.conf, and searches on
+ * after a domain that fails. It does not come first, because it waits 5 s for each server that is down. */
 
 struct resolver;
 
@@ -204,8 +207,10 @@ struct resolver;
 #define RESOLVE_TARGETS_MAX 16u
 /* Lookups under way in one resolver. */
 #define RESOLVE_LOOKUPS_MAX 64u
-/* A lookup is over by then, answered or not. */
-#define RESOLVE_TIMEOUT_MS 5000u
+/* A lookup is over by then, answered or not, so that a client can name the cause within its default deadline. */
+#define RESOLVE_TIMEOUT_MS 9000u
+/* One attempt of c-ares is over by then. */
+#define RESOLVE_ATTEMPT_MS 5000u
 
 /* Each a sockaddr_in or sockaddr_in6 with its port, the best first: no address is there twice. */
 struct resolved {
@@ -225,10 +230,10 @@ struct resolved {
 typedef void (*resolve_cb)(void *arg, int status, const struct resolved *resolved, const char *sentence);
 
 /* servers NULL asks the system's DNS servers; else it names others, "127.0.0.1:5353" or several with commas between
- * (-EINVAL when it does not). The caller frees by resolver_destroy. */
+ * (-EINVAL when it does not), and a lookup is one attempt of c-ares. The caller frees by resolver_destroy. */
 int resolver_create(struct resolver **resolver, struct uv_loop_s *loop, const char *servers, struct clog_error *err);
 
-/* Lookups that start from now on take at most timeout_ms (not 0), RESOLVE_TIMEOUT_MS if this is never called; a server is
+/* Attempts that start from now on take at most timeout_ms (not 0), RESOLVE_ATTEMPT_MS if this is never called; a server is
  * given a fifth of it before the next is asked. */
 void resolver_timeout(struct resolver *resolver, unsigned timeout_ms);
 

@@ -9,10 +9,13 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
+#include <unistd.h>
 
 /* How often each server is asked, with twice the time when it is asked again. */
 #define TRIES 2
 #define FIRST_TRY 5 /* its part of the whole time is one in so many */
+#define PAUSE_MS 500 /* between attempts of c-ares, while the C library has not answered */
 
 struct resolver {
 	uv_loop_t *loop;
@@ -55,6 +58,9 @@ static void on_timer_closed(uv_handle_t *handle)
 	close_one(handle->data);
 }
 
+static void on_socket_state(void *arg, ares_socket_t fd, int readable, int writable);
+static int on_socket(ares_socket_t fd, int type, void *arg);
+
 /* The end of a lookup, without a word. Its memory stays until the loop has closed the handles. */
 static void discard(struct lookup *lookup)
 {
@@ -66,6 +72,10 @@ static void discard(struct lookup *lookup)
 	errand_cancel(&lookup->errand);
 	if (lookup->channel != NULL)
 		ares_destroy(lookup->channel);
+	if (lookup->system_socket >= 0) {
+		on_socket_state(lookup, lookup->system_socket, 0, 0);
+		close(lookup->system_socket);
+	}
 	uv_close((uv_handle_t *)&lookup->timer, on_timer_closed);
 }
 
@@ -97,18 +107,55 @@ static void go_on(struct lookup *lookup)
 	uv_timer_start(&lookup->timer, on_timer, wait_ms, 0);
 }
 
+static void attempt(uv_timer_t *timer)
+{
+	struct lookup *const lookup = timer->data;
+	const uint64_t deadline_ms = now_ms() + lookup->resolver->timeout_ms;
+	lookup->deadline_ms = MIN(deadline_ms, lookup->end_ms);
+	if (lookup->channel != NULL)
+		resolve_query_start(lookup);
+	go_on(lookup);
+}
+
+static void on_system_answer(uv_poll_t *poll, int status, int events)
+{
+	struct lookup *const lookup = ((struct watch *)poll->data)->lookup;
+	struct resolved resolved;
+	if (recv(lookup->system_socket, &resolved, sizeof resolved, 0) != sizeof resolved || resolved.count == 0) {
+		uv_poll_stop(poll);
+		lookup->end_ms = 0; /* no further attempt */
+		go_on(lookup);
+		return;
+	}
+	discard(lookup);
+	lookup->cb(lookup->arg, 0, &resolved, "");
+}
+
+/* Asks the C library, once for each lookup. Returns whether its answer is still worth waiting for. */
+static bool ask_system(struct lookup *lookup)
+{
+	if (lookup->resolver->servers != NULL || now_ms() + PAUSE_MS >= lookup->end_ms)
+		return false;
+	if (lookup->system_socket >= 0)
+		return true;
+	lookup->system_socket = resolve_system_start(lookup);
+	return lookup->system_socket >= 0 && on_socket(lookup->system_socket, 0, lookup) == 0 &&
+	       uv_poll_start(&lookup->watches->poll, UV_READABLE, on_system_answer) == 0;
+}
+
 static void process(struct lookup *lookup, ares_socket_t readable, ares_socket_t writable)
 {
-	if (lookup->pending > 0)
+	if (lookup->channel != NULL)
 		ares_process_fd(lookup->channel, readable, writable);
-	if (lookup->pending > 0 && now_ms() >= lookup->deadline_ms) {
+	const bool late = now_ms() >= lookup->deadline_ms;
+	if (lookup->pending > 0 && late)
 		ares_cancel(lookup->channel);
-		finish(lookup);
-	} else if (lookup->pending == 0) {
-		finish(lookup);
-	} else {
+	if (lookup->pending > 0 && !late)
 		go_on(lookup);
-	}
+	else if (lookup->found_count == 0 && ask_system(lookup))
+		uv_timer_start(&lookup->timer, attempt, PAUSE_MS, 0); /* c-ares notices sooner that a server is back */
+	else
+		finish(lookup);
 }
 
 static void on_timer(uv_timer_t *timer)
@@ -267,7 +314,8 @@ static int start(struct resolver *resolver, const char *address, bool service, r
 	lookup->resolver = resolver;
 	lookup->cb = cb;
 	lookup->arg = arg;
-	lookup->deadline_ms = now_ms() + resolver->timeout_ms;
+	lookup->end_ms = now_ms() + RESOLVE_TIMEOUT_MS;
+	lookup->system_socket = -1;
 	int rc = channel_split(address, host, port_text, NULL);
 	uint16_t port = (uint16_t)strtoul(port_text, NULL, 10);
 	bool literal = rc == 0 && add_literal(lookup, host, port);
@@ -290,9 +338,8 @@ static int start(struct resolver *resolver, const char *address, bool service, r
 		delegate(lookup, address, service);
 		return 0;
 	}
-	if (!literal)
-		resolve_query_start(lookup, host, port, service);
-	go_on(lookup);
+	resolve_query_init(lookup, host, port, service);
+	attempt(&lookup->timer);
 	return 0;
 }
 
@@ -327,7 +374,7 @@ int resolver_create(struct resolver **resolver_out, struct uv_loop_s *loop, cons
 	if (resolver == NULL)
 		goto fail_init;
 	resolver->loop = loop;
-	resolver->timeout_ms = RESOLVE_TIMEOUT_MS;
+	resolver->timeout_ms = RESOLVE_ATTEMPT_MS;
 	if (servers != NULL && (resolver->servers = strdup(servers)) == NULL)
 		goto fail_resolver;
 

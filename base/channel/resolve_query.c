@@ -4,7 +4,9 @@
 
 #include <assert.h>
 #include <errno.h>
+#include <netdb.h>
 #include <netinet/in.h>
+#include <resolv.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/random.h>
@@ -120,8 +122,22 @@ static void on_addresses(void *arg, int status, int timeouts, struct ares_addrin
 		ares_freeaddrinfo(result);
 }
 
+static void ask_system_for_addresses(const struct query *query)
+{
+	struct addrinfo *found;
+	if (getaddrinfo(query->host, NULL, &(struct addrinfo){.ai_socktype = SOCK_STREAM}, &found) != 0)
+		return;
+	for (const struct addrinfo *node = found; node != NULL; node = node->ai_next)
+		resolve_query_add(query->lookup, query->rank, node->ai_addr, query->port);
+	freeaddrinfo(found);
+}
+
 static void ask_addresses(struct query *query)
 {
+	if (query->lookup->channel == NULL) {
+		ask_system_for_addresses(query);
+		return;
+	}
 	struct ares_addrinfo_hints hints = {.ai_family = AF_UNSPEC};
 	query->lookup->pending++;
 	ares_getaddrinfo(query->lookup->channel, query->host, NULL, &hints, on_addresses, query);
@@ -193,17 +209,33 @@ static void on_records(void *arg, int status, int timeouts, unsigned char *answe
 	ares_free_data(replies);
 }
 
-void resolve_query_start(struct lookup *lookup, const char *host, uint16_t port, bool for_service)
+static void ask_records(struct query *query)
 {
+	query->lookup->pending++;
+	if (query->lookup->channel != NULL) {
+		ares_search(query->lookup->channel, query->host, CLASS_IN, TYPE_SRV, on_records, query);
+		return;
+	}
+	unsigned char answer[NS_MAXMSG];
+	const int size = res_search(query->host, CLASS_IN, TYPE_SRV, answer, sizeof answer);
+	on_records(query, size > 0 && size <= NS_MAXMSG ? ARES_SUCCESS : ARES_ENOTFOUND, 0, answer, size);
+}
+
+void resolve_query_init(struct lookup *lookup, const char *host, uint16_t port, bool for_service)
+{
+	lookup->for_service = for_service;
 	lookup->is_service = for_service && host[0] == '_';
 	lookup->records.lookup = lookup->plain.lookup = lookup;
 	memcpy(lookup->records.host, host, CHANNEL_HOST_SIZE);
 	memcpy(lookup->plain.host, host, CHANNEL_HOST_SIZE);
 	lookup->plain.port = port;
-	if (for_service) {
-		lookup->pending++;
-		ares_search(lookup->channel, host, CLASS_IN, TYPE_SRV, on_records, &lookup->records);
-	}
-	if (!lookup->is_service)
+}
+
+void resolve_query_start(struct lookup *lookup)
+{
+	lookup->has_records = false;
+	if (lookup->for_service)
+		ask_records(&lookup->records);
+	if (!lookup->is_service && !lookup->has_records)
 		ask_addresses(&lookup->plain);
 }

@@ -46,13 +46,16 @@ struct lookup {
 	struct errand errand;
 	struct delegated delegated;
 
-	ares_channel channel; /* NULL for a literal address, and for an errand */
+	ares_channel channel; /* NULL for a literal address, for an errand, and on the C library's thread */
 	uv_timer_t timer;
 	struct watch *watches;
 	unsigned open_handles; /* whose close callback has not run */
-	uint64_t deadline_ms;
+	uint64_t deadline_ms; /* of this attempt */
+	uint64_t end_ms;      /* of the whole lookup */
+	int system_socket;    /* brings the C library's answer; -1 until that is asked */
 	unsigned pending; /* queries */
 
+	bool for_service;
 	bool is_service; /* by its name alone */
 	bool has_records;
 	struct query records, plain, targets[RESOLVE_TARGETS_MAX];
@@ -63,9 +66,15 @@ struct lookup {
 	char sentence[CLOG_ERROR_TEXT_SIZE];
 };
 
-/* Asks for what is behind host and port: for_service as resolve_service does, else as resolve_address. lookup->pending is 0 when
- * all is answered, which may be at once. */
-void resolve_query_start(struct lookup *lookup, const char *host, uint16_t port, bool for_service);
+/* Sets the question: what is behind host and port, for_service as resolve_service has it, else as resolve_address. */
+void resolve_query_init(struct lookup *lookup, const char *host, uint16_t port, bool for_service);
+/* Makes an attempt. lookup->pending is 0 when all is answered, which may be at once. A lookup without a channel asks the C
+ * library, which blocks. */
+void resolve_query_start(struct lookup *lookup);
+
+/* resolve_system.c: puts the lookup's question to the C library, on a thread. Returns a socket that receives one struct
+ * resolved, which may be empty; or -1. The caller may close it at any time. */
+int resolve_system_start(const struct lookup *lookup);
 
 /* Adds an address behind all those that have its rank or a better one; if there are too many, the last goes. */
 void resolve_query_add(struct lookup *lookup, unsigned rank, const struct sockaddr *address, uint16_t port);

@@ -225,7 +225,7 @@ static void a_lookup_without_memory_is_refused_or_ends_once(void **state)
 			assert_true(rc <= 0);
 		}
 	}
-	resolver_timeout(resolving->resolver, RESOLVE_TIMEOUT_MS);
+	resolver_timeout(resolving->resolver, RESOLVE_ATTEMPT_MS);
 	assert_int_equal(resolving_service(resolving, names[1]).status, 0);
 }
 
