@@ -94,6 +94,13 @@ struct connection_rejoin {
 	char name[SERVICE_LOG_NAME_SIZE]; /* the name of the group's readers */
 };
 
+/* The group member that last spoke on this connection (coordinator_note_claim). */
+struct connection_member {
+	char name[SERVICE_LOG_NAME_SIZE]; /* the name of the group's readers */
+	char id[128];
+	int32_t generation;
+};
+
 enum connection_state {
 	CONNECTION_OPEN,
 	CONNECTION_DISCONNECTED, /* the channel is gone, but requests that have arrived in full still start */
@@ -130,6 +137,7 @@ struct connection {
 	int16_t produce_error; /* produce.c: the last error that makes the client resend a batch */
 	uint64_t produce_error_ms;
 	struct connection_rejoin rejoin;
+	struct connection_member member;
 };
 
 /* A kind of request. */

@@ -48,6 +48,27 @@ static bool create(struct kafka *kafka)
 	return true;
 }
 
+void coordinator_note_claim(const struct request *request, struct group_claim claim)
+{
+	struct connection_member *const member = &request->connection->member;
+	static_assert(sizeof member->id == GROUP_TEXT_SIZE, "it holds any member's id");
+	snprintf(member->name, sizeof member->name, "%s", claim.name);
+	snprintf(member->id, sizeof member->id, "%s", claim.member);
+	member->generation = claim.generation;
+}
+
+/* Counts a request that waits for the cluster as its member's heartbeat. */
+static void hear_waiting(struct kafka *kafka, uint64_t now_ms)
+{
+	for (const struct connection *one = kafka->connections; one != NULL; one = one->next) {
+		const struct api *const api = one->state == CONNECTION_OPEN && one->first != NULL ? one->first->api
+		                                                                                  : NULL;
+		const struct group_claim claim = {one->member.name, one->member.id, one->member.generation};
+		if (api == &offsets_commit_api || api == &offsets_fetch_api || api == &membership_sync_api)
+			group_heartbeat(&kafka->coordinator->table, claim, now_ms);
+	}
+}
+
 bool coordinator_tick(struct kafka *kafka)
 {
 	const uint64_t now_ms = listener_now(kafka);
@@ -57,6 +78,7 @@ bool coordinator_tick(struct kafka *kafka)
 	struct coordinator *coordinator = kafka->coordinator;
 	if (follow_term(kafka) && now_ms >= coordinator->tick_ms) {
 		coordinator->tick_ms = now_ms + COORDINATOR_TICK_MS;
+		hear_waiting(kafka, now_ms);
 		group_tick(&coordinator->table, now_ms);
 		coordinator_save(kafka);
 	}

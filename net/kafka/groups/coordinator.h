@@ -72,6 +72,9 @@ int16_t coordinator_check_group(struct request *request, const char *id, char na
 int16_t coordinator_confirmed(struct request *request);
 /* The code for an error of the service or the gate that concerns a whole group. */
 int16_t coordinator_code(int status);
+/* Remembers who speaks on the request's connection. That member's session does not end while the connection waits for
+ * the cluster, because its heartbeats are not read meanwhile. */
+void coordinator_note_claim(const struct request *request, struct group_claim claim);
 /* Writes the client's host as a group lists it for its members, and returns the client id. */
 const char *coordinator_client(const struct request *request, char host[64]);
 
@@ -97,6 +100,8 @@ int16_t offsets_check_topic(struct request *request, int16_t code, const char *t
 int16_t offsets_add(struct request *request, const char *topic, int32_t partition, struct service_commit row);
 /* Submits the command. SERVICE_PENDING: cb is called later. Otherwise the command's status is already set. */
 int offsets_give(struct request *request, bool holds, service_command_cb cb);
+/* Whether the group has offsets in a log on which the caller lacks coordinator_action's right. */
+bool offsets_withheld(struct request *request);
 
 /* ---- coordinator_store.c ---- */
 

@@ -1,6 +1,6 @@
 /* ListGroups, DescribeGroups and DeleteGroups. A group is known while it has members, or readers that it created in
  * logs that the caller may consume. A group that has readers only in other logs is not listed, and is denied by
- * name. */
+ * name. Deleting a group takes the right on all its logs. */
 #include "net/kafka/groups/coordinator.h"
 
 #include "base/search/search.h"
@@ -297,6 +297,8 @@ static bool remove_readers(struct request *request, struct deleted_group *group)
 	while (group->error == KAFKA_OK) {
 		if (group_find(&request->kafka->coordinator->table, survey->name) != NULL) {
 			group->error = KAFKA_NON_EMPTY_GROUP;
+		} else if (is_withheld(survey)) {
+			group->error = KAFKA_GROUP_AUTHORIZATION_FAILED;
 		} else if (!is_at(survey, survey->next)) {
 			break;
 		} else {
@@ -328,8 +330,7 @@ static void delete_from_current(struct request *request)
 		if (!remove_readers(request, group))
 			return;
 		if (group->error == KAFKA_OK && !stored)
-			group->error = is_withheld(survey) ? KAFKA_GROUP_AUTHORIZATION_FAILED
-			                                   : KAFKA_GROUP_ID_NOT_FOUND;
+			group->error = KAFKA_GROUP_ID_NOT_FOUND;
 	}
 	request_respond(request);
 }

@@ -265,6 +265,7 @@ static void start_sync(struct request *request)
 	if (!admit(request, asked->group))
 		return;
 	const struct group_claim claim = {name_of(request), asked->member, asked->generation, asked->instance};
+	coordinator_note_claim(request, claim);
 	group_sync(&kafka->coordinator->table, claim, asked->assignments.items, asked->assignments.count, request,
 	           listener_now(kafka));
 	coordinator_save(kafka);
@@ -296,6 +297,7 @@ static void start_heartbeat(struct request *request)
 	if (!admit_at_once(request, asked->group))
 		return;
 	const struct group_claim claim = {name_of(request), asked->member, asked->generation, asked->instance};
+	coordinator_note_claim(request, claim);
 	outcome->error = group_heartbeat(&kafka->coordinator->table, claim, listener_now(kafka));
 	if (outcome->error == KAFKA_UNKNOWN_MEMBER_ID)
 		coordinator_await(request, on_outcome_saved);

@@ -48,6 +48,18 @@ int offsets_give(struct request *request, bool holds, service_command_cb cb)
 	return rc;
 }
 
+bool offsets_withheld(struct request *request)
+{
+	const struct offsets *offsets = request->state;
+	struct service_reader reader;
+	struct service_log log;
+	for (uint32_t slot = 0; service_log_next(request->kafka->service, &slot, &log);)
+		if (service_reader_find(request->kafka->service, log.id, offsets->name, &reader) == 0 &&
+		    reader.of_group && !gate_has(&request->connection->caller, coordinator_action(request), log.name))
+			return true;
+	return false;
+}
+
 /* ---- OffsetCommit ---- */
 
 #define EARLIEST (-2)
@@ -214,6 +226,7 @@ static int16_t admit(struct request *request)
 	const struct offsets *offsets = request->state;
 	const struct group_claim claim = {offsets->name, asked->member != NULL ? asked->member : "", asked->generation,
 	                                  asked->instance};
+	coordinator_note_claim(request, claim);
 	return group_admit_commit(&request->kafka->coordinator->table, claim, listener_now(request->kafka));
 }
 
@@ -320,7 +333,7 @@ static void delete_offsets(struct request *request, int16_t code)
 	struct committed *answer = request->answer;
 	answer->error = code;
 	if (code == KAFKA_OK && !is_known(request, ((const struct offsets *)request->state)->name))
-		answer->error = KAFKA_GROUP_ID_NOT_FOUND;
+		answer->error = offsets_withheld(request) ? KAFKA_GROUP_AUTHORIZATION_FAILED : KAFKA_GROUP_ID_NOT_FOUND;
 	if (answer->error == KAFKA_OK)
 		change(request, KAFKA_OK, add_deletion);
 	else

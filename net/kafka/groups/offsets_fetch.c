@@ -105,20 +105,6 @@ static bool list_topic(struct request *request, const char *name, struct topic *
 	return topic->name != NULL;
 }
 
-/* Whether the group has offsets that the caller may not see. Kafka's protocol cannot mark a list as incomplete, but
- * such a group must not appear to have no offsets. */
-static bool has_withheld_offsets(struct request *request)
-{
-	const struct offsets *offsets = request->state;
-	struct service_reader reader;
-	struct service_log log;
-	for (uint32_t slot = 0; service_log_next(request->kafka->service, &slot, &log);)
-		if (service_reader_find(request->kafka->service, log.id, offsets->name, &reader) == 0 &&
-		    reader.of_group && !gate_has(&request->connection->caller, GATE_SEE_READERS, log.name))
-			return true;
-	return false;
-}
-
 static void list_all(struct request *request, struct result *result)
 {
 	struct fetching *fetching = request->state;
@@ -130,7 +116,8 @@ static void list_all(struct request *request, struct result *result)
 		count += service_topic_flaw(log.name) == NULL &&
 		         gate_has(&request->connection->caller, GATE_SEE_READERS, log.name) &&
 		         list_topic(request, log.name, &fetching->all_topics[count]);
-	if (count == 0 && has_withheld_offsets(request))
+	/* Kafka's protocol cannot mark a list as incomplete, but the group must not appear to have no offsets. */
+	if (count == 0 && offsets_withheld(request))
 		result->error = KAFKA_GROUP_AUTHORIZATION_FAILED;
 	if (REQUEST_ARRAY(request, result->topics, count) && count > 0)
 		memcpy(result->topics.items, fetching->all_topics, count * sizeof(struct topic));

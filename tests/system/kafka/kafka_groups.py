@@ -16,6 +16,7 @@ import search_path  # noqa: F401
 from cluster import ClusterTest, clog
 from full_disk import fill
 from kafka_raw import ADDRESS, PORT, Raw
+from kafka_tables import ask
 from member import MemberTest, holds, main, read, root_only, soak
 from users import STRANGER
 from wait import until
@@ -271,6 +272,27 @@ class Alone(MemberTest, Steps):
         self.put("t/readers/g/keep", "1")
         self.assertEqual((group.commit(2), group.commit(1), group.delete()), ([0], [TOPIC_FORBIDDEN], GROUP_FORBIDDEN))
         self.assertEqual((group.offset(), Group(self).commit(1)), ((2, 0), [0]))
+
+    def test_a_group_with_offsets_beyond_the_callers_rights_is_neither_deleted_nor_missing(self):
+        def delete_offset(name):
+            topics = [{"name": "t", "partitions": [{"index": 0}]}]
+            return ask(group.raw, "OffsetDelete", group=name, topics=topics).error
+
+        self.fill_topic(1)
+        os.mkdir(self.member.path("secret"))
+        self.assertEqual(Group(self).commit(0, topic="secret"), [0])
+        for more in "", f"p, user:{STRANGER}, secret, read\n":
+            self.put("acl", f"p, user:{STRANGER}, t, consume\n{more}")
+            os.seteuid(STRANGER)
+            try:
+                group = Group(self)
+            finally:
+                os.seteuid(0)
+            self.assertEqual((group.commit(1), group.delete(), group.offset()), ([0], GROUP_FORBIDDEN, (1, 0)))
+            self.assertEqual((delete_offset("g"), group.offset()), (0, (-1, 0)))
+            self.assertEqual((delete_offset("g"), group.delete(), delete_offset("none")),
+                             (GROUP_FORBIDDEN, GROUP_FORBIDDEN, NOT_FOUND))
+        self.assertEqual((Group(self).offset("secret"), Group(self).delete()), ((0, 0), 0))
 
     def test_a_full_disk_takes_commits_also_of_new_readers(self):
         self.fill_topic(2)

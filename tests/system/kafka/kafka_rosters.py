@@ -2,9 +2,11 @@
 
 import os
 import random
+import signal
 import subprocess
 
-from kafka.protocol.group import JoinGroupRequest, SyncGroupRequest
+from kafka.protocol.commit import OffsetCommitRequest, OffsetFetchRequest
+from kafka.protocol.group import HeartbeatRequest, JoinGroupRequest, SyncGroupRequest
 
 import search_path  # noqa: F401
 from cluster import ClusterTest
@@ -202,6 +204,43 @@ class Three(ClusterTest, Steps):
         self.assertEqual((group.join(), group.generation, group.raw.offset("t", -1)[2]), (0, 1, 3))
         self.assertEqual(Group(self, host=self.host()).raw.offset("t", -1)[2], 4)
         self.assertEqual((group.commit(3), group.raw.offset("t", -1)[2]), ([0], 4))
+
+
+class Stalled(ClusterTest, Steps):
+    """The coordinator cannot commit, like a new leader whose followers are slow."""
+
+    certificates = False
+    count = 2
+    election_ms = 10000
+
+    def add_member(self, number, *more):
+        return super().add_member(number, "--kafka", f"{self.net}.{number}:{PORT}", *more)
+
+    def test_a_member_does_not_expire_while_its_heartbeat_waits_behind_its_request(self):
+        def send_both(group, request):
+            return group.raw.send(request), group.raw.send(HeartbeatRequest[1](group.name, 1, group.member))
+
+        self.fill_topic(1)
+        watcher, silent, *groups = (Group(self, name, self.net + ".1") for name in "w w commit fetch sync".split())
+        watcher.join()
+        sent = send_join(silent, 3200)
+        until(lambda: watcher.heartbeat() == REBALANCING, 30, "the second member has come")
+        committer, fetcher, syncer = groups
+        take_join(committer, send_join(committer, 3000))
+        sync(committer)
+        self.members[1].process.send_signal(signal.SIGSTOP)
+        pairs = [send_both(committer, OffsetCommitRequest[3]("commit", 1, committer.member, -1, [("t", [(0, 1, "")])]))]
+        take_join(fetcher, send_join(fetcher, 3000))
+        fetcher.heartbeat()
+        pairs.append(send_both(fetcher, OffsetFetchRequest[3]("fetch", [("t", [0])])))
+        take_join(syncer, send_join(syncer, 3000))
+        pairs.append(send_both(syncer, SyncGroupRequest[1]("sync", 1, syncer.member, [])))
+        take_join(watcher, send_join(watcher))
+        take_join(silent, sent)
+        until(lambda: watcher.heartbeat() == REBALANCING, 30, "a longer session has ended")
+        self.members[1].process.send_signal(signal.SIGCONT)
+        answers = [[group.raw.receive(*one) for one in pair] for group, pair in zip(groups, pairs)]
+        self.assertEqual([heartbeat.error_code for _, heartbeat in answers], [0, 0, 0])
 
 
 if __name__ == "__main__":
