@@ -2,7 +2,7 @@ openapi: 3.0.3
 info:
   title: clog
   version: "1"
-  description: A replicated commit log over HTTP; docs/reference/http.md is the introduction. The schemas give the canonical forms. Requests also accept yes/no, on/off and 1/0 for booleans, durations such as 2m in wait and lease, and JSON strings such as "50MiB" for bytes and cap, or "7d" for seconds and keys that end in _ms. In JSON, keys are case-insensitive, and a byte-order mark or ASCII text in UTF-16 is accepted. Any request may have ?cluster=N, and then fails with 410 on a different cluster.
+  description: A replicated commit log over HTTP; docs/reference/http.md is the introduction. The schemas give the canonical forms. Requests also accept yes/no, on/off and 1/0 for booleans, durations such as 2m in wait and lease, and JSON strings such as "50MiB" for bytes and cap, or "7d" for seconds and keys that end in _ms. In JSON, keys are case-insensitive, and a byte-order mark or ASCII text in UTF-16 is accepted. Any request may have ?cluster=N, and then fails with 410 on a different cluster. Answers may gain fields, so ignore those that you do not know. A request must have only the listed fields, even where it shares its schema with an answer.
   license: {name: Apache-2.0}
 servers:
   - {url: "http://127.0.0.1:8080", description: "By default, a member without --tls serves only its own machine."}
@@ -688,7 +688,7 @@ paths:
           description: The settings have been changed.
           content:
             application/json:
-              schema: {type: object, additionalProperties: false, properties: {lifted: {$ref: "#/components/schemas/Lifted"}}}
+              schema: {type: object, properties: {lifted: {$ref: "#/components/schemas/Lifted"}}}
         default: {$ref: "#/components/responses/Error"}
     patch:
       summary: Changes only the specified settings. 0 or null resets a setting.
@@ -725,7 +725,6 @@ paths:
               schema:
                 type: object
                 required: [sent, foreign, unlabelled, damaged, outdated]
-                additionalProperties: false
                 properties:
                   sent: {$ref: "#/components/schemas/Number"}
                   foreign: {$ref: "#/components/schemas/Number"}
@@ -999,7 +998,6 @@ components:
       items:
         type: object
         required: [value]
-        additionalProperties: false
         properties: {name: {type: string}, name_base64: {$ref: "#/components/schemas/Base64"}, value: {$ref: "#/components/schemas/Bytes"}}
     ProducerTime: {type: string, format: date-time}
     ClogKey: {type: string, description: "With application/octet-stream: the record's key, percent-encoded."}
@@ -1007,16 +1005,14 @@ components:
     ClogProducerTime: {type: string, format: date-time, description: "With application/octet-stream: the producer's time."}
     ClogNull: {type: string, enum: ["true", "false"], description: "With application/octet-stream: the value is null, and the body is empty."}
     ClogNewline: {type: string, enum: ["true", "false"], description: "With application/octet-stream: a newline is added after the value when records are concatenated."}
-    Offset: {type: object, required: [offset], properties: {offset: {$ref: "#/components/schemas/Number"}}, additionalProperties: false}
+    Offset: {type: object, required: [offset], properties: {offset: {$ref: "#/components/schemas/Number"}}}
     BookRecord:
       type: object
       required: [record]
-      additionalProperties: false
       properties:
         record:
           type: object
           required: [value]
-          additionalProperties: false
           properties:
             value: {$ref: "#/components/schemas/Bytes"}
             offset: {$ref: "#/components/schemas/Number"}
@@ -1057,7 +1053,6 @@ components:
     Record:
       type: object
       required: [offset, value, time]
-      additionalProperties: false
       properties:
         offset: {$ref: "#/components/schemas/Number"}
         value: {$ref: "#/components/schemas/Bytes"}
@@ -1069,19 +1064,16 @@ components:
     Appended:
       type: object
       required: [offset, count]
-      additionalProperties: false
       properties: {offset: {$ref: "#/components/schemas/Number"}, count: {$ref: "#/components/schemas/Number"}}
     Changed:
       type: object
       required: [partitions, changed]
-      additionalProperties: false
       properties:
         partitions: {$ref: "#/components/schemas/Number"}
         changed: {$ref: "#/components/schemas/Number"}
     Topics:
       type: object
       required: [count, topics]
-      additionalProperties: false
       properties:
         count: {$ref: "#/components/schemas/Number"}
         topics: {type: array, items: {$ref: "#/components/schemas/Topic"}}
@@ -1090,7 +1082,6 @@ components:
       type: object
       description: The totals of its partitions, including the records that compaction has kept. The retention shows their highest limits. Lists omit logs and groups.
       required: [name, partitions, records, appended, bytes, retention, mixed_retention]
-      additionalProperties: false
       properties:
         name: {type: string}
         withheld: {$ref: "#/components/schemas/Withheld"}
@@ -1111,7 +1102,6 @@ components:
           items:
             type: object
             required: [name, value, effect]
-            additionalProperties: false
             properties:
               name: {type: string}
               value: {type: string}
@@ -1122,7 +1112,6 @@ components:
     Groups:
       type: object
       required: [count, groups]
-      additionalProperties: false
       properties:
         count: {$ref: "#/components/schemas/Number"}
         groups: {type: array, items: {$ref: "#/components/schemas/Group"}}
@@ -1131,7 +1120,6 @@ components:
       type: object
       description: The readers with the same name in a topic's partitions. Lists omit members and offsets. state and member_count describe only Kafka consumers.
       required: [topic, name, lag, partitions, failing, paused, kafka, state, member_count]
-      additionalProperties: false
       properties:
         topic: {type: string}
         name: {type: string}
@@ -1149,7 +1137,6 @@ components:
       type: object
       description: In its strings, %XX stands for a percent sign, a double quote, a backslash, or a byte that is not printable ASCII.
       required: [id, client_id, host, partitions]
-      additionalProperties: false
       properties:
         id: {type: string}
         client_id: {type: string}
@@ -1159,7 +1146,6 @@ components:
       type: object
       description: The offset is null where the group has no reader.
       required: [partition, log, next_offset, offset, lag]
-      additionalProperties: false
       properties:
         partition: {$ref: "#/components/schemas/Number"}
         log: {type: string}
@@ -1167,12 +1153,11 @@ components:
         offset: {type: integer, format: int64, minimum: 0, nullable: true}
         lag: {$ref: "#/components/schemas/Number"}
     Note: {type: string, description: Says that the request affected only one partition of a topic.}
-    Nothing: {type: object, properties: {note: {$ref: "#/components/schemas/Note"}}, additionalProperties: false}
-    Trimmed: {type: object, required: [first_offset], properties: {note: {$ref: "#/components/schemas/Note"}, first_offset: {$ref: "#/components/schemas/Number"}}, additionalProperties: false}
+    Nothing: {type: object, properties: {note: {$ref: "#/components/schemas/Note"}}}
+    Trimmed: {type: object, required: [first_offset], properties: {note: {$ref: "#/components/schemas/Note"}, first_offset: {$ref: "#/components/schemas/Number"}}}
     Retention:
       type: object
       required: [bytes, seconds]
-      additionalProperties: false
       properties: {bytes: {$ref: "#/components/schemas/Number"}, seconds: {$ref: "#/components/schemas/Number"}, cap: {$ref: "#/components/schemas/Cap"}}
     Cap:
       type: integer
@@ -1182,7 +1167,6 @@ components:
     Retained:
       type: object
       required: [bytes, seconds]
-      additionalProperties: false
       properties:
         bytes: {$ref: "#/components/schemas/Number"}
         seconds: {$ref: "#/components/schemas/Number"}
@@ -1197,7 +1181,6 @@ components:
       type: object
       description: Any right on the log is enough to see it. The response to creating a log has only name and id.
       required: [name, id]
-      additionalProperties: false
       properties:
         name: {type: string}
         id: {$ref: "#/components/schemas/Number"}
@@ -1214,7 +1197,6 @@ components:
           type: object
           description: Present if the log has readers, and the client may read or administer it, or observe the cluster.
           required: [count, max_lag, slowest, failing, paused]
-          additionalProperties: false
           properties:
             count: {type: integer, minimum: 1}
             max_lag: {$ref: "#/components/schemas/Number"}
@@ -1229,7 +1211,6 @@ components:
     Pass:
       type: object
       required: [done, cut, kept_records, kept_bytes]
-      additionalProperties: false
       properties:
         done: {type: boolean}
         cut: {type: integer, format: int64, minimum: 0, description: The compaction covers the records before this offset.}
@@ -1240,12 +1221,10 @@ components:
     Version:
       type: object
       required: [version]
-      additionalProperties: false
       properties: {version: {$ref: "#/components/schemas/Number"}}
     Keys:
       type: object
       required: [count, as_of, keys]
-      additionalProperties: false
       properties:
         count: {type: integer, minimum: 0, description: "The number of keys in the whole log, regardless of the prefix."}
         as_of: {type: integer, format: int64, minimum: 0, description: The page reflects all records below this offset.}
@@ -1255,7 +1234,6 @@ components:
           items:
             type: object
             required: [name, version, size, time, etag]
-            additionalProperties: false
             properties:
               name: {type: string, description: Percent-encoded.}
               version: {$ref: "#/components/schemas/Number"}
@@ -1265,7 +1243,6 @@ components:
     Logs:
       type: object
       required: [count, logs]
-      additionalProperties: false
       properties:
         count: {type: integer, minimum: 0, description: "The number of matching logs, regardless of the limit."}
         logs: {type: array, items: {$ref: "#/components/schemas/Log"}}
@@ -1273,7 +1250,6 @@ components:
     Reader:
       type: object
       required: [name, offset, lag, keep, skipped, paused, workers, in_flight, failing, dead, age_ms, waiting]
-      additionalProperties: false
       properties:
         name: {type: string}
         offset: {$ref: "#/components/schemas/Number"}
@@ -1291,7 +1267,6 @@ components:
           description: "Present while the reader keeps records past the retention. See docs/operate/disks.md#readers-that-keep-space."
           type: object
           required: [bytes, offset, due, urgent]
-          additionalProperties: false
           properties:
             bytes: {type: integer, minimum: 1}
             offset: {type: integer, minimum: 0}
@@ -1300,7 +1275,6 @@ components:
     Activity: {type: integer, minimum: 0, nullable: true, description: "Null if it is not known. See docs/reference/readers.md#activity."}
     Delivery:
       type: object
-      additionalProperties: false
       properties:
         in_flight: {type: integer, minimum: 1, maximum: 1024, default: 1, nullable: true}
         timeout_ms: {type: integer, minimum: 0, default: 0, nullable: true, description: 0 means no timeout.}
@@ -1314,7 +1288,6 @@ components:
     Waiting:
       type: object
       required: [waiting]
-      additionalProperties: false
       properties:
         next_offset: {$ref: "#/components/schemas/NextOffset"}
         waiting:
@@ -1322,7 +1295,6 @@ components:
           items:
             type: object
             required: [offset, attempts, next, why, reason]
-            additionalProperties: false
             properties:
               offset: {$ref: "#/components/schemas/Number"}
               attempts: {type: integer, minimum: 0, description: The number of failed attempts.}
@@ -1332,14 +1304,12 @@ components:
     Woken:
       type: object
       required: [woken]
-      additionalProperties: false
       properties:
         note: {type: string, description: Present if the log is one partition of a topic.}
         woken: {type: integer, minimum: 0, description: The number of jobs that were woken.}
     Failing:
       type: object
       required: [failing]
-      additionalProperties: false
       properties:
         next_offset: {$ref: "#/components/schemas/NextOffset"}
         failing:
@@ -1347,7 +1317,6 @@ components:
           items:
             type: object
             required: [offset, attempts, next, reason]
-            additionalProperties: false
             properties:
               offset: {$ref: "#/components/schemas/Number"}
               attempts: {type: integer, minimum: 1, description: The number of failed attempts.}
@@ -1356,14 +1325,12 @@ components:
     Holders:
       type: object
       required: [holders]
-      additionalProperties: false
       properties:
         holders:
           type: array
           items:
             type: object
             required: [offset, attempt, member, worker, pid, since]
-            additionalProperties: false
             properties:
               offset: {$ref: "#/components/schemas/Number"}
               attempt: {type: integer, minimum: 0, description: 0 for a holder of the whole reader.}
@@ -1374,14 +1341,12 @@ components:
     Locks:
       type: object
       required: [locks, omitted]
-      additionalProperties: false
       properties:
         locks:
           type: array
           items:
             type: object
             required: [name, mode, state, member, user, pid, since]
-            additionalProperties: false
             properties:
               name: {type: string, description: The key's file name in a mount. Percent-decoding gives the key.}
               mode: {type: string, enum: [shared, exclusive, creation]}
@@ -1395,7 +1360,6 @@ components:
     Readers:
       type: object
       required: [readers]
-      additionalProperties: false
       properties: {readers: {type: array, items: {$ref: "#/components/schemas/Reader"}}}
     TokenName: {type: string, pattern: "^[A-Za-z0-9_-][A-Za-z0-9._-]{0,62}$"}
     Grants: {type: array, items: {type: string, enum: [produce, read, consume, observe, admin]}}
@@ -1410,7 +1374,6 @@ components:
     Token:
       type: object
       required: [name, grants]
-      additionalProperties: false
       properties:
         name: {$ref: "#/components/schemas/TokenName"}
         grants: {$ref: "#/components/schemas/Grants"}
@@ -1420,12 +1383,10 @@ components:
     Tokens:
       type: object
       required: [tokens]
-      additionalProperties: false
       properties: {tokens: {type: array, items: {$ref: "#/components/schemas/Token"}}}
     Member:
       type: object
       required: [id, name, address, role, pinned, state, match, lag, version]
-      additionalProperties: false
       properties:
         id: {$ref: "#/components/schemas/Number"}
         name: {type: string}
@@ -1440,7 +1401,6 @@ components:
     History:
       type: object
       required: [samples]
-      additionalProperties: false
       properties:
         samples:
           type: array
@@ -1448,7 +1408,6 @@ components:
           items:
             type: object
             required: [age_ms, span_ms]
-            additionalProperties: false
             properties:
               age_ms: {type: integer, minimum: 0, description: The time since the sample ended.}
               span_ms: {type: integer, minimum: 1}
@@ -1458,14 +1417,12 @@ components:
     Latency:
       type: object
       required: [median, p99]
-      additionalProperties: false
       properties:
         median: {type: number}
         p99: {type: number}
     Members:
       type: object
       required: [members, leader, self]
-      additionalProperties: false
       properties:
         members: {type: array, items: {$ref: "#/components/schemas/Member"}}
         leader: {type: string, nullable: true}
@@ -1474,7 +1431,6 @@ components:
       type: object
       required: [version, health, health_text, name, id, role, state, leader, term, commit, first_offset, next_offset, bytes, started,
                  level, level_text]
-      additionalProperties: false
       properties:
         version: {type: string}
         health:
@@ -1499,12 +1455,10 @@ components:
     Error:
       type: object
       required: [error]
-      additionalProperties: false
       properties:
         error:
           type: object
           required: [code, message, advice, unknown]
-          additionalProperties: false
           properties:
             code: {type: string, description: The errno's name.}
             message: {type: string}

@@ -17,18 +17,8 @@ DESCRIPTION = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../..
 METHODS = ("GET", "HEAD", "POST", "PUT", "DELETE", "PATCH")
 
 
-class Described(member.MemberTest):
-    """One member, asked for all that is described."""
-
-    def new_member(self, name="one", *options):
-        self.address = f"127.{random.randint(1, 254)}.{random.randint(0, 254)}.1:7480"
-        self.door = Door(self.address)
-        return super().new_member(name, "--http", self.address, *options)
-
-    def setUp(self):
-        super().setUp()
-        with open(DESCRIPTION, encoding="utf-8") as file:
-            self.description = yaml.safe_load(file)
+class Judging:
+    """Compares answers with self.description."""
 
     def resolve(self, node):
         while "$ref" in node:
@@ -39,12 +29,13 @@ class Described(member.MemberTest):
         return node
 
     def check(self, schema, value, where):
-        """The value is what the schema says, and has nothing that it does not say."""
+        """The value is what the schema says, and has nothing that it does not say, even if it allows more."""
         schema = self.resolve(schema)
         if value is None:
             self.assertTrue(schema.get("nullable"), where)
             return
-        types = {"object": dict, "array": list, "string": str, "integer": int, "boolean": bool}
+        types = {"object": dict, "array": list, "string": str, "integer": int, "boolean": bool,
+                 "number": int if type(value) is int else float}
         self.assertIs(type(value), types[schema["type"]], where)
         if schema["type"] == "object":
             self.assertEqual(set(schema.get("required", ())) - set(value), set(), where)
@@ -57,7 +48,7 @@ class Described(member.MemberTest):
         elif "enum" in schema:
             self.assertIn(value, schema["enum"], where)
         elif schema["type"] == "integer":
-            self.assertGreaterEqual(value, schema["minimum"], where)
+            self.assertGreaterEqual(value, schema.get("minimum", 0), where)
 
     def judge(self, path, method, answer, lines=False):
         """An answer is one of those that are described."""
@@ -78,6 +69,20 @@ class Described(member.MemberTest):
             self.check(response["content"][kind]["schema"], answer.json, where)
         for line in answer.body.splitlines() if lines else ():
             self.check(response["content"][kind]["schema"], json.loads(line), where)
+
+
+class Described(member.MemberTest, Judging):
+    """One member, asked for all that is described."""
+
+    def new_member(self, name="one", *options):
+        self.address = f"127.{random.randint(1, 254)}.{random.randint(0, 254)}.1:7480"
+        self.door = Door(self.address)
+        return super().new_member(name, "--http", self.address, *options)
+
+    def setUp(self):
+        super().setUp()
+        with open(DESCRIPTION, encoding="utf-8") as file:
+            self.description = yaml.safe_load(file)
 
     def test_answers_are_as_they_are_described(self):
         record = json.dumps({"record": {"value": encode(b"data")}})
