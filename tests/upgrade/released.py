@@ -18,6 +18,7 @@ RELEASES = {
     "0.5.0": ("a2ac433c", "cmd/clogd", "cmd/clog", "client/lib/libclog.so.0.1.0"),
     "0.6.0": ("87499093", "cmd/clogd", "cmd/clog", "client/lib/libclog.so.0.1.0"),
 }
+LAST = list(RELEASES)[-1]
 
 
 def run(*command, **options):
@@ -30,11 +31,17 @@ def source(version):
     return f"{ROOT}/build-released-{version}/source"
 
 
-def unpack(version, commit):
-    """Writes a release's sources. Its tests and benchmarks stay out of the build, which saves configuring them."""
+def extract(version, folder):
+    """Writes a release's files into a folder."""
+    commit = RELEASES[version][0]
     if subprocess.run(["git", "cat-file", "-e", commit + "^{commit}"], cwd=ROOT, check=False).returncode != 0:
         sys.exit(f"upgrades are tested from commit {commit}, which this clone lacks: git fetch --unshallow")
-    run("tar", "-x", "-C", source(version), input=run("git", "archive", commit, stdout=subprocess.PIPE).stdout)
+    run("tar", "-x", "-C", folder, input=run("git", "archive", commit, stdout=subprocess.PIPE).stdout)
+
+
+def unpack(version):
+    """Writes a release's sources. Its tests and benchmarks stay out of the build, which saves configuring them."""
+    extract(version, source(version))
     for unused in ("tests", "bench"):
         os.truncate(f"{source(version)}/{unused}/meson.build", 0)
 
@@ -42,14 +49,14 @@ def unpack(version, commit):
 def build(version, optimized=False):
     """Builds a release unless that is done, and gives its build folder. Of tests that run side by side, one builds.
     Benchmarks want it optimized."""
-    commit, *targets = RELEASES[version]
+    _, *targets = RELEASES[version]
     folder = os.path.dirname(source(version))
     built = folder + ("/build-optimized" if optimized else "/build")
     os.makedirs(source(version), exist_ok=True)
     with open(folder + "/lock", "w", encoding="ascii") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
         if not os.path.exists(built + "/build.ninja"):
-            unpack(version, commit)
+            unpack(version)
             run("meson", "setup", f"-Doptimization={2 if optimized else 0}", "-Ddebug=false", "-Dwerror=false", built,
                 source(version), stdout=subprocess.DEVNULL)
         run("ninja", "--quiet", "-j", str(len(os.sched_getaffinity(0))), "-C", built, *targets)

@@ -223,4 +223,4 @@ class UnderLoad(Serving):
 
 
 if __name__ == "__main__":
-    versions.main("0.5.0")
+    versions.main("0.6.0")
