@@ -3,7 +3,13 @@
  * A write moves a file's position as a read does. A handler that writes `working` must not skip that many bytes of its
  * input. So written bytes are subtracted from positions, until the handler seeks outside the range that it has read
  * since its last write. The kernel reports no seeks, and pread(2) looks like one. So the shift becomes *doubted* if the
- * requests suggest that the handler has counted from another position. */
+ * requests suggest that the handler has counted from another position.
+ *
+ * A seek back to a position from tell() gets the right bytes, but no rule can accept it without accepting wrong ones:
+ * 1. Two handlers write 8 bytes, and read their whole input, whose first line has 96. After that line, tell() is 104.
+ * 2. One seeks to that result, and wants byte 96. The other seeks to 104 because it wants byte 104.
+ * 3. Both make the same system calls, so they get the same bytes and the same verdict. One of them has wrong input.
+ * Only a write that left the position alone would tell them apart, and FUSE has none. A touch does leave it alone. */
 #ifndef CLOG_SERVICE_READERS_SHIFT_H
 #define CLOG_SERVICE_READERS_SHIFT_H
 

@@ -71,6 +71,22 @@ class Handler:
     def pread(self):
         return os.pread(0, 50, 200) == self.record[200:250]
 
+    def told(self):
+        """Goes back to the second line, by the position that the kernel has given."""
+        os.read(0, 2)
+        position = os.lseek(0, 0, os.SEEK_CUR)
+        return self.again(position) == self.record[2:]
+
+    def counted(self):
+        """Goes back to byte 10. After `write`, its requests are those of `told`."""
+        os.read(0, 2)
+        return self.again(10) == self.record[10:]
+
+    def again(self, position):
+        self.read()
+        os.lseek(0, position, os.SEEK_SET)
+        return os.read(0, len(self.record))
+
     def stat(self):
         return os.fstat(0).st_size == len(self.record)
 

@@ -94,6 +94,13 @@ class Take(TakeTest):
             self.assertEqual(self.run_once(*steps), ("wrong", 1, errno.ECANCELED))
             self.assertIn(ADVICE, read(self.reader + "/failing"))
 
+    def test_a_seek_back_is_acknowledged_only_if_no_word_has_moved_the_position(self):
+        for way, verdict in ("told", "right"), ("counted", "wrong"):
+            self.queue()
+            for word in "touch", "append":
+                self.assertEqual(self.run_once(word, way), ("right", 1, 0))
+            self.assertEqual(self.run_once("write", way), (verdict, 1, errno.ECANCELED))
+
     def test_a_copy_that_has_run_past_the_end_is_not_acknowledged(self):
         """A seek stands for the sendfile(2) that meets a word, which takes hundreds of rounds."""
         self.queue()
@@ -160,7 +167,7 @@ class Exec(ExecTest):
             self.assertEqual((worker.returncode, printed, said.count(b"killing")), (0, b"0.1\n", 1), said)
 
     def test_a_shifted_pread_is_not_acknowledged(self):
-        for steps in "write read pread", "write peek read":
+        for steps in "write read pread", "write peek read", "write counted":
             self.queue(RECORD)
             self.work(f"{HANDLER} {steps}", "--attempts=1", status=1)
             self.assertEqual((self.lag(), ADVICE in self.said), (1, True), self.said)
