@@ -12,12 +12,12 @@ _clog_words() {
     read/*) words='--since --until --kept -n -f --follow --offsets --json --text --reader --exec --jobs --attempts --dead-letter --server --tls --token-file --quiet' ;;
     tail/*) words='-n --records --from -f --follow --offsets --json --text --server --tls --token-file --quiet' ;;
     key/) words='get list locks put remove rename unlock lock --server --tls --token-file' ;;
-    key/lock) words='-s --shared --once -n --nonblock -w --timeout -E --conflict-exit-code --server --tls --token-file' ;;
+    key/lock) words='-s --shared --once -n --nonblock -w --timeout -E --conflict-exit-code --wait-all --server --tls --token-file' ;;
     key/*) words='--stale --with-version --print-tag --json --text --long --null --append --if-version --if-absent --if-present --no-replace --pid --server --tls --token-file --quiet' ;;
     mount/*) words='--allow-other --owner --mode --guard --read-only --fsname --check --wait --append-timeout --long-lines --inotify --stale-keys --server --tls --token-file --quiet' ;;
     bench/*) words='--records --seconds --size --outstanding --connections --rate --read --progress --json --server --tls --token-file --quiet' ;;
     log/) words='list create compact remove --server --tls --token-file' ;;
-    log/*) words='--json --compact --expire-keys --force --server --tls --token-file --quiet' ;;
+    log/*) words='--json --compact --expire-keys --partial --force --server --tls --token-file --quiet' ;;
     trim/*) words='--all --server --tls --token-file --quiet' ;;
     retain/*) words='--bytes --age --cap --change --all --whole-parts --compact --expire-keys --append-time --server --tls --token-file --quiet' ;;
     reader/) words='list create move keep delivery holders failing waiting wake skip redrive pause resume remove --server --tls --token-file' ;;

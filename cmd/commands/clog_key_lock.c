@@ -42,6 +42,7 @@ static int take_options(struct locked_options *options, int argc, char *argv[], 
 		if (found == OPTION_LOCK_ONCE)
 			options->label = optarg;
 		options->shared = options->shared || found == OPTION_LOCK_SHARED;
+		options->waits_for_all = options->waits_for_all || found == OPTION_LOCK_WAIT_ALL;
 		waits = waits && found != OPTION_LOCK_NONBLOCK;
 	}
 	options->conflict_status = (int)status;

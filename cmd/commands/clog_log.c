@@ -23,7 +23,7 @@
 #define FLAG_OPTION(kind, ...) {OPTION_RETAIN_##kind, SERVICE_##kind},
 
 struct words {
-	bool json, all, force, change;
+	bool json, all, force, change, partial;
 	bool compact, expire_keys; /* flags for a log or topic that is being created */
 	enum service_command_kind flag;
 	unsigned flags;         /* a bit for each flag on the command line; `flag` is the last one given */
@@ -107,6 +107,7 @@ static int take_words(struct words *words, int argc, char *argv[], enum syntax_c
 		             found == OPTION_TOPIC_ALL;
 		words->change = words->change || found == OPTION_RETAIN_CHANGE;
 		words->force = words->force || found == OPTION_LOG_FORCE || found == OPTION_TOPIC_FORCE;
+		words->partial = words->partial || found == OPTION_LOG_PARTIAL;
 		take_flag(words, found);
 	}
 	words->rest = argv + optind;
@@ -308,12 +309,14 @@ int clog_log(const struct target *target, int argc, char *argv[], struct clog_er
 		return CLOG_USAGE;
 	const char *const verb = words.count > 0 ? words.rest[0] : "";
 	const bool flagged = words.compact || words.expire_keys;
+	if (words.partial && strcmp(verb, "compact") != 0)
+		return clog_refuse(err, "--partial works only with 'clog log compact'");
 	if (words.count == 1 && !words.force && !flagged && strcmp(verb, "list") == 0)
 		return log_list(target, words.json, err);
 	if (words.count == 2 && !words.json && !flagged && strcmp(verb, "remove") == 0)
 		return remove_log(target, words.rest[1], words.force, err);
 	if (words.count == 2 && !words.json && !words.force && !flagged && strcmp(verb, "compact") == 0)
-		return compaction_run(target, words.rest[1], err);
+		return compaction_run(target, words.rest[1], words.partial, err);
 	if (words.count != 2 || words.json || words.force || strcmp(verb, "create") != 0)
 		return clog_refuse(err, "expected 'list [--json]', 'create NAME [--compact]', 'compact NAME' or "
 		                        "'remove NAME [--force]'");

@@ -119,10 +119,10 @@ static int report(struct remote *remote, const struct service_log *before, int s
 		return CLOG_FAILED;
 	if (log.first_offset + 1 < before->next_offset)
 		name_obstacles(remote, before->next_offset - 1, status);
-	return status == -ETXTBSY ? CLOG_FAILED : CLOG_OK;
+	return CLOG_OK;
 }
 
-int compaction_run(const struct target *target, const char *name, struct clog_error *err)
+int compaction_run(const struct target *target, const char *name, bool partial, struct clog_error *err)
 {
 	struct target named = *target;
 	struct remote remote;
@@ -136,8 +136,13 @@ int compaction_run(const struct target *target, const char *name, struct clog_er
 	const struct service_log before = remote_log(&remote);
 	const int rc = client_compact(&remote.loop, remote.service, remote.log, &command);
 	if (rc == -ETXTBSY)
-		clog_error_set(err, rc, "%s", client_sentence(remote.clients[0]));
+		clog_error_set(err, rc, "%s%s", partial ? "warning: " : "", client_sentence(remote.clients[0]));
 	status = rc >= 0 || rc == -ETXTBSY ? report(&remote, &before, rc, err) : explain(&remote, &command, rc, err);
+	if (rc == -ETXTBSY && !partial) {
+		fprintf(stderr,
+		        "clog: if you only want to free space, and old values may stay readable, use --partial\n");
+		status = CLOG_FAILED;
+	}
 	remote_close(&remote);
 	return status;
 }

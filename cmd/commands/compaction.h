@@ -10,7 +10,7 @@ struct target;
 /* Creates a log, and turns `compact` on. */
 int compaction_create(const struct target *target, const char *name, bool expire_keys, struct clog_error *err);
 /* Compacts the log now, waits for the end, and prints the result and anything that stopped compaction early. Fails if a
- * reader keeps a replaced or removed value readable. */
-int compaction_run(const struct target *target, const char *name, struct clog_error *err);
+ * reader keeps a replaced or removed value readable; with `partial`, that is only a warning. */
+int compaction_run(const struct target *target, const char *name, bool partial, struct clog_error *err);
 
 #endif

@@ -234,11 +234,11 @@ bool handler_ended(struct handler *handler, struct handlers *handlers, bool reap
 }
 
 /* Handlers share clog's process group, so that they get Ctrl-C and can use the terminal. */
-void handler_kill(const struct handler *handler)
+pid_t handler_kill(const struct handler *handler)
 {
 	if (handler->child == 0)
-		return;
+		return 0;
 	kill(handler->child, SIGSTOP);
-	descendants_kill(handler->child, 0);
-	kill(handler->child, SIGKILL);
+	const pid_t denied = descendants_kill(handler->child, 0);
+	return kill(handler->child, SIGKILL) != 0 && errno == EPERM ? handler->child : denied;
 }

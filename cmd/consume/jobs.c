@@ -88,7 +88,12 @@ static void check_for_hang(struct job *job)
 	}
 	fprintf(stderr, "clog: record %" PRIu64 ": killing the command because it exceeded the reader's timeout\n",
 	        job->read.record.offset);
-	handler_kill(&job->handler);
+	const pid_t survivor = handler_kill(&job->handler);
+	if (survivor != 0)
+		fprintf(stderr,
+		        "clog: record %" PRIu64
+		        ": cannot end process %d, which belongs to another user; it may run beside the next attempt\n",
+		        job->read.record.offset, survivor);
 }
 
 static void watch_command(struct job *job, bool reaps, bool listens)

@@ -43,7 +43,11 @@ struct watch {
 	int status;               /* the command's wait status, once it has exited */
 	int passed_on;            /* the last signal that clog has passed on */
 	uint64_t survey_ns;       /* when to look for processes that the guard could not end */
-	uint64_t strays_ns;       /* when the processes that outlive the group get SIGKILL; 0: the group still exists */
+	uint64_t strays_ns;       /* when the strays get SIGKILL, or 0 */
+	bool waits_for_all;       /* strays count as part of the command */
+	bool group_gone;          /* the command's group is empty, so its number may have been reused */
+	bool interrupted;         /* the whole command has got a signal, and no orphan has failed since */
+	bool killed;              /* all processes were sent SIGKILL */
 	bool exited;              /* the command's first process has exited */
 	bool expired;             /* order.term_ns has passed */
 	bool wants_terminal;      /* the command is stopped until it gets the terminal */
@@ -121,14 +125,28 @@ static bool start_command(struct watch *watch, char *const command[])
 
 static void signal_group(const struct watch *watch, int number)
 {
-	if (watch->strays_ns == 0) /* otherwise the group's number may have been reused */
+	if (!watch->group_gone)
 		kill(-watch->group, number);
 }
 
-static void terminate_all(const struct watch *watch)
+static void signal_all(const struct watch *watch, int number)
 {
-	signal_group(watch, SIGTERM);
-	descendants_signal(getpid(), SIGTERM, watch->strays_ns == 0 ? watch->group : 0, NULL);
+	signal_group(watch, number);
+	descendants_signal(getpid(), number, watch->group_gone ? 0 : watch->group, NULL);
+}
+
+/* Signals the processes that the guard waits for. */
+static void signal_command(const struct watch *watch, int number)
+{
+	(watch->waits_for_all ? signal_all : signal_group)(watch, number);
+}
+
+static void kill_descendants(struct watch *watch, uint64_t now_ns)
+{
+	descendants_kill(getpid(), 0);
+	if (!watch->killed)
+		watch->survey_ns = now_ns + TICK_NS;
+	watch->killed = true;
 }
 
 /* Daemons take SIGUSR1, SIGUSR2 and SIGHUP as requests to their main process, and their workers might die of them. On a
@@ -137,12 +155,14 @@ static void pass_on(struct watch *watch, int number)
 {
 	const bool is_request = number == SIGUSR1 || number == SIGUSR2 || (number == SIGHUP && watch->terminal.fd < 0);
 	watch->passed_on = number;
-	if (is_request && !watch->exited)
+	if (is_request && !watch->exited) {
 		kill(watch->group, number);
-	else
-		signal_group(watch, number);
+	} else {
+		signal_command(watch, number);
+		watch->interrupted = watch->interrupted || number != SIGWINCH;
+	}
 	if (watch->wants_terminal) /* a stopped command would not act on the signal */
-		signal_group(watch, SIGCONT);
+		signal_command(watch, SIGCONT);
 }
 
 static void take_orders(struct watch *watch)
@@ -168,28 +188,30 @@ static void enforce_deadlines(struct watch *watch, uint64_t now_ns)
 {
 	if (!watch->expired && now_ns >= watch->order.term_ns) {
 		watch->expired = true;
+		watch->killed = false; /* so that a stray that has survived is reported again */
 		report(watch, GUARD_EXPIRED, 0);
-		terminate_all(watch);
-		signal_group(watch, SIGCONT);
+		signal_all(watch, SIGTERM);
+		signal_command(watch, SIGCONT);
 	}
 	if (watch->expired && now_ns >= watch->order.kill_ns) {
 		signal_group(watch, SIGKILL);
 		set_backstop(watch, 0);
-		descendants_kill(getpid(), 0);
+		kill_descendants(watch, now_ns);
 	} else if (watch->strays_ns != 0 && now_ns >= watch->strays_ns) {
-		descendants_kill(getpid(), 0);
+		kill_descendants(watch, now_ns);
 	}
 }
 
-/* Reports, once, if the guard could not end all of the command's processes, such as those that sudo starts. */
+/* Reports if the guard cannot end all of the command's processes, such as those that sudo starts: once in advance, and
+ * once after SIGKILL. The guard has a child here, so if it finds none, /proc hides that process (hidepid). */
 static void survey(struct watch *watch, uint64_t now_ns)
 {
 	pid_t denied = 0;
 	const uint64_t begin_ns = clock_ns(CLOCK_THREAD_CPUTIME_ID);
 	const int rc = descendants_signal(getpid(), 0, 0, &denied);
 	watch->survey_ns = now_ns + MAX(SECOND, SURVEY_SHARE * (clock_ns(CLOCK_THREAD_CPUTIME_ID) - begin_ns));
-	if (rc == -ENOENT || denied != 0) {
-		report(watch, denied != 0 ? GUARD_DENIED : GUARD_NO_PROC, denied);
+	if (rc == -ENOENT || rc == 0 || denied != 0) {
+		report(watch, rc == -ENOENT ? GUARD_NO_PROC : watch->killed ? GUARD_SURVIVOR : GUARD_DENIED, denied);
 		watch->survey_ns = UINT64_MAX;
 	}
 }
@@ -221,23 +243,41 @@ static bool reap(struct watch *watch)
 		} else if (pid == watch->group && !watch->exited) {
 			watch->exited = true;
 			watch->status = status;
+		} else if (watch->interrupted && status != 0) {
+			watch->interrupted = false;
+			report(watch, GUARD_CUT_SHORT, status);
 		}
 	}
 	return pid == 0;
 }
 
-/* The guard waits for background jobs, which stay in the command's group. It ends daemons, which may never exit. */
-static void end_strays(struct watch *watch, uint64_t now_ns)
+/* Returns the terminal to clog's group. If Ctrl-C has killed the command, that group and the strays have missed it. */
+static void return_terminal(const struct watch *watch)
+{
+	const int number = WIFSIGNALED(watch->status) ? WTERMSIG(watch->status) : 0;
+	if (terminal_take_back(&watch->terminal, watch->group) && number == SIGINT && watch->passed_on != SIGINT) {
+		report(watch, GUARD_KEYBOARD, number);
+		signal_command(watch, number);
+	}
+}
+
+/* Notices when only strays are left. */
+static void check_group(struct watch *watch, uint64_t now_ns)
 {
 	siginfo_t child;
-	if (!watch->exited || watch->strays_ns != 0 ||
+	if (!watch->exited || watch->group_gone ||
 	    waitid(P_PGID, (id_t)watch->group, &child, WEXITED | WNOHANG | WNOWAIT) == 0)
 		return;
+	watch->group_gone = true;
+	if (watch->waits_for_all) {
+		return_terminal(watch);
+		return;
+	}
 	watch->strays_ns = now_ns + STRAYS_NS;
 	if (watch->expired)
 		return;
 	report(watch, GUARD_STRAYS, 0);
-	terminate_all(watch);
+	signal_all(watch, SIGTERM);
 }
 
 static void await_event(const struct watch *watch)
@@ -258,23 +298,22 @@ static void supervise(struct watch *watch)
 		enforce_deadlines(watch, now_ns);
 		if (!reap(watch))
 			break;
-		end_strays(watch, now_ns);
-		if (watch->wants_terminal && terminal_lend(&watch->terminal, watch->group)) {
+		check_group(watch, now_ns);
+		if (watch->wants_terminal && !watch->group_gone && terminal_lend(&watch->terminal, watch->group)) {
 			watch->wants_terminal = false;
 			signal_group(watch, SIGCONT);
 		}
 		if (now_ns >= watch->survey_ns)
 			survey(watch, now_ns);
 	}
-	const int number = WIFSIGNALED(watch->status) ? WTERMSIG(watch->status) : 0;
-	if (terminal_take_back(&watch->terminal, watch->group) && number == SIGINT && watch->passed_on != SIGINT)
-		report(watch, GUARD_KEYBOARD, number);
+	watch->group_gone = true;
+	return_terminal(watch);
 	report(watch, GUARD_ALL_ENDED, watch->status);
 }
 
-static _Noreturn void become_guard(int socket, char *const command[])
+static _Noreturn void become_guard(int socket, char *const command[], bool waits_for_all)
 {
-	struct watch watch = {.socket = socket};
+	struct watch watch = {.socket = socket, .waits_for_all = waits_for_all};
 	sigset_t all;
 	sigfillset(&all);
 	sigprocmask(SIG_SETMASK, &all, &watch.inherited_mask);
@@ -290,7 +329,7 @@ static _Noreturn void become_guard(int socket, char *const command[])
 
 /* ---- clog's side ---- */
 
-int guard_start(struct guard *guard, char *const command[])
+int guard_start(struct guard *guard, char *const command[], bool waits_for_all)
 {
 	int ends[2];
 	if (prctl(PR_SET_CHILD_SUBREAPER, 1) != 0 || socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends) != 0)
@@ -298,7 +337,7 @@ int guard_start(struct guard *guard, char *const command[])
 	*guard = (struct guard){.pid = fork(), .socket = ends[0]};
 	if (guard->pid == 0) {
 		close(ends[0]);
-		become_guard(ends[1], command);
+		become_guard(ends[1], command, waits_for_all);
 	}
 	const int rc = guard->pid < 0 ? -errno : 0;
 	close(ends[1]);
@@ -322,13 +361,13 @@ int guard_receive(const struct guard *guard, struct guard_report *report)
 	return size < 0 && errno == EAGAIN ? -EAGAIN : -EPIPE;
 }
 
-void guard_clean_up(const struct guard *guard)
+pid_t guard_clean_up(const struct guard *guard)
 {
 	/* The socket closes first. The orphans become clog's children only when the guard has exited. */
 	siginfo_t child;
 	while (waitid(P_PID, (id_t)guard->pid, &child, WEXITED | WNOWAIT) != 0 && errno == EINTR)
 		continue;
-	descendants_kill(getpid(), getpgrp());
+	return descendants_kill(getpid(), getpgrp());
 }
 
 void guard_stop(struct guard *guard)

@@ -42,6 +42,7 @@ struct run {
 	uv_poll_t reports;        /* wakes the loop when the guard has sent a report */
 	uv_signal_t signals[PASSED_ON_COUNT];
 	int fatal_signal; /* the signal of which clog should die in the end, or 0 */
+	int cut_short;    /* the wait status of a background process that failed after a signal, or 0 */
 	bool expired;     /* the guard has begun to end the command */
 	bool keyboard;    /* Ctrl-C has killed the command, and has not reached clog's process group */
 	bool unsure;      /* the guard has died, so the command's processes may not all be gone yet */
@@ -190,6 +191,17 @@ static int catch_events(struct run *run)
 	return rc;
 }
 
+static void explain_survivor(const struct run *run, pid_t pid, struct clog_error *line)
+{
+	const char *const effect = run->expired || run->unsure
+	                                   ? "it is still running without the lock, so end it yourself"
+	                                   : "keeping the lock until it exits";
+	if (pid != 0)
+		clog_error_set(line, 0, "cannot end process %d, which belongs to another user; %s", pid, effect);
+	else
+		clog_error_set(line, 0, "cannot end a process of the command that /proc hides; %s", effect);
+}
+
 /* Acts on a report that is not the guard's last. */
 static void take_report(struct run *run, const struct guard_report *report)
 {
@@ -197,6 +209,12 @@ static void take_report(struct run *run, const struct guard_report *report)
 	if (report->event == GUARD_EXPIRED)
 		clog_error_set(&line, 0, "lost the lock '%s': %s; ending the command", run->options->key,
 		               cause_of_loss(&run->lock));
+	else if (report->event == GUARD_SURVIVOR)
+		explain_survivor(run, report->value, &line);
+	else if (report->event == GUARD_DENIED && report->value == 0)
+		clog_error_set(&line, 0,
+		               "warning: /proc hides a process of the command, so clog may be unable to end it if the "
+		               "lock is lost");
 	else if (report->event == GUARD_DENIED)
 		clog_error_set(
 			&line, 0,
@@ -207,8 +225,12 @@ static void take_report(struct run *run, const struct guard_report *report)
 		clog_error_set(
 			&line, 0,
 			"warning: without /proc, clog cannot end processes that leave the command's process group");
-	else if (report->event == GUARD_STRAYS && !report_quiet)
-		clog_error_set(&line, 0, "the command has exited; ending the daemons that it left behind");
+	else if (report->event == GUARD_STRAYS)
+		clog_error_set(&line, 0,
+		               "warning: the command has exited; ending the processes that it left behind. To wait for "
+		               "them, use --wait-all");
+	else if (report->event == GUARD_CUT_SHORT)
+		run->cut_short = report->value;
 	else if (report->event == GUARD_RESUMED)
 		report_change("cannot suspend a command that holds a lock");
 	run->expired = run->expired || report->event == GUARD_EXPIRED;
@@ -243,6 +265,19 @@ static int exit_status(struct run *run, int wait_status)
 	if (number == SIGHUP || number == SIGINT || number == SIGTERM)
 		run->fatal_signal = number;
 	return 128 + number;
+}
+
+/* A command that leaves its work to a background process succeeds even if a signal then ends that work. */
+static int status_of_run(struct run *run, int wait_status)
+{
+	if (wait_status != 0 || run->cut_short == 0)
+		return exit_status(run, wait_status);
+	if (run->options->waits_for_all)
+		return exit_status(run, run->cut_short);
+	if (run->options->label != NULL)
+		fprintf(stderr, "clog: warning: a signal has ended a background job, but the run counts as done; to "
+		                "count it as failed, use --wait-all\n");
+	return CLOG_OK;
 }
 
 static int explain_no_process(int error, struct clog_error *err)
@@ -283,15 +318,16 @@ static int run_command(struct run *run, struct clog_error *err)
 	run->unsure = !follow_guard(run, &last);
 	uv_poll_stop(&run->reports);
 	if (run->unsure) {
-		guard_clean_up(&run->guard);
-		clog_error_set(err, -ECHILD,
-		               "lost the lock '%s': its guard process was killed or paused; the command was killed",
-		               run->options->key);
+		const pid_t survivor = guard_clean_up(&run->guard);
+		if (survivor != 0)
+			take_report(run, &(struct guard_report){GUARD_SURVIVOR, survivor});
+		clog_error_set(err, -ECHILD, "lost the lock '%s': its guard process was killed or paused%s",
+		               run->options->key, survivor == 0 ? "; the command was killed" : "");
 		return LOCKED_LOST;
 	}
 	if (last.event == GUARD_FAILED)
 		return explain_no_process(last.value, err);
-	return run->expired ? LOCKED_LOST : exit_status(run, last.value);
+	return run->expired ? LOCKED_LOST : status_of_run(run, last.value);
 }
 
 static int run_once(struct run *run, struct clog_error *err)
@@ -333,7 +369,7 @@ static void close_handles(struct run *run)
 int locked_run(const struct target *target, const struct locked_options *options, struct clog_error *err)
 {
 	struct run run = {.options = options};
-	const int rc = guard_start(&run.guard, options->command);
+	const int rc = guard_start(&run.guard, options->command, options->waits_for_all);
 	if (rc != 0)
 		return explain_no_process(-rc, err);
 	int status = remote_open(&run.remote, target, 1, err);

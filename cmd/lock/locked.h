@@ -28,6 +28,7 @@ struct locked_options {
 	uint64_t wait_ms;     /* how long to wait for another holder, or LOCKED_FOR_EVER */
 	int conflict_status;  /* the exit status after that time */
 	bool shared;
+	bool waits_for_all; /* wait for the processes that leave the command's group, instead of ending them */
 };
 
 /* Takes the lock, runs the command, and unlocks when all its processes are gone. Returns the exit status, and may put a

@@ -84,13 +84,15 @@ int descendants_signal(pid_t root, int number, pid_t spared, pid_t *denied)
 	return rc != 0 ? rc : (int)count;
 }
 
-void descendants_kill(pid_t root, pid_t spared)
+pid_t descendants_kill(pid_t root, pid_t spared)
 {
+	pid_t denied = 0;
 	for (int round = 0, count = 0; round < STOP_ROUNDS_MAX; round++) {
 		const int before = count;
 		count = descendants_signal(root, SIGSTOP, spared, NULL);
 		if (count == before)
 			break;
 	}
-	descendants_signal(root, SIGKILL, spared, NULL);
+	descendants_signal(root, SIGKILL, spared, &denied);
+	return denied;
 }

@@ -9,7 +9,8 @@
  * *denied to its pid. Returns the number of descendants, -ENOMEM, or -ENOENT if /proc is missing or shows another PID
  * namespace. */
 int descendants_signal(pid_t root, int number, pid_t spared, pid_t *denied);
-/* Kills these descendants. It stops them all first, so that none forks or orphans its children unnoticed. */
-void descendants_kill(pid_t root, pid_t spared);
+/* Kills these descendants. It stops them all first, so that none forks or orphans its children unnoticed. Returns one
+ * that the caller may not signal, or 0. */
+pid_t descendants_kill(pid_t root, pid_t spared);
 
 #endif

@@ -74,6 +74,15 @@ class Erasing(LogsTest):
         self.cfg("reader move clog.redrive 2")
         self.assert_erases()
 
+    def test_a_partial_compaction_succeeds_with_a_warning(self):
+        self.cfg("key put bob old", "key put bob new", "reader create r 2", "key put ann secret", "key remove ann")
+        self.assertIn(b"compacted 2 records", self.clog("log", "compact", "cfg", "--partial", "--quiet", quiet=False))
+        self.assertRegex(self.complaint, "warning: .*reader 'r'")
+        self.assertNotIn(b"old", self.cfg("read --kept"))
+        self.assert_fails()
+        self.clog("log", "compact", "log", "--partial", status=1)
+        self.clog("log", "remove", "cfg", "--partial", status=2)
+
     def test_the_library_fails_too(self):
         lib, log = open_library(self, ADDRESS)
         self.cfg("reader create r", "key put ann secret", "key put bob other")

@@ -19,6 +19,7 @@ from wait import until
 ADDRESS = "127.0.0.1:8400"
 NOT_STORED, LOST, NOT_RUN = 123, 124, 125
 NOBODY = ["setpriv", "--reuid", "65534", "--regid", "65534", "--clear-groups"]
+WITHOUT_CAP_KILL = ["setpriv", "--bounding-set", "-kill"]
 HOLD = "echo $$ $PPID; read line"  # prints its pid and the guard's, and succeeds when the test sends a line
 FOR_EVER = "tail -f /dev/null"
 PIPES = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "stderr": subprocess.PIPE, "text": True}
@@ -194,17 +195,33 @@ class Processes(AtOneMember):
 
     def test_background_jobs_keep_the_lock_and_daemons_are_ended(self):
         script = f"exec 3<&0; setsid {FOR_EVER} & (read line <&3; echo job) & echo $$ $PPID; exit 5"
-        child = self.hold("k", script=script)
+        child = self.hold("k", "--quiet", script=script)
         until(lambda: state(child.command) == "Z")
         self.key("lock", "k", "-w", "0.3", "--", "true", status=1)
         self.assertEqual(self.outcome(child),
-                         (5, "job\n", "clog: the command has exited; ending the daemons that it left behind\n"))
+                         (5, "job\n", "clog: warning: the command has exited; ending the processes that it left "
+                                      "behind. To wait for them, use --wait-all\n"))
 
     def test_it_warns_of_a_process_that_it_cannot_signal(self):
-        without_cap_kill = ["setpriv", "--bounding-set", "-kill"]
-        child = self.hold("k", script=f"echo $$ $PPID; exec {shlex.join(NOBODY)} head -n 1", before=without_cap_kill)
+        child = self.hold("k", script=f"echo $$ $PPID; exec {shlex.join(NOBODY)} head -n 1", before=WITHOUT_CAP_KILL)
         self.assertIn(f"process {child.command} belongs to another user", child.stderr.readline())
         self.assertEqual(self.outcome(child)[0], 0)
+
+    def test_it_names_a_process_that_outlives_the_lock(self):
+        script = f"exec {shlex.join(NOBODY)} sh -c '{HOLD}'"
+        hidepid = ["unshare", "--mount", "sh", "-c", 'mount -t proc -o hidepid=2,gid=1 proc /proc && exec "$@"', "sh",
+                   "setpriv", "--bounding-set", "-kill,-sys_ptrace"]
+        broken = self.hold("broken", "--quiet", script=script, before=WITHOUT_CAP_KILL)
+        hidden = self.hold("hidden", script=script, before=hidepid)
+        unguarded = self.hold("unguarded", script=f"exec 3<&0; {shlex.join(NOBODY)} setsid sh -c "
+                              '"echo \\$\\$ $PPID; read line" <&3 & wait', before=WITHOUT_CAP_KILL)
+        self.key("unlock", "broken")
+        self.key("unlock", "hidden")
+        os.kill(unguarded.guard, signal.SIGKILL)
+        for child in broken, hidden, unguarded:
+            line = next(line for line in child.stderr if "still running without the lock" in line)
+            self.assertIn("/proc hides" if child is hidden else f"process {child.command},", line)
+            self.assertEqual(self.outcome(child)[0], LOST)
 
     def test_it_can_be_the_first_process_of_a_container(self):
         container = ["unshare", "--pid", "--fork", "--kill-child"]
@@ -214,6 +231,38 @@ class Processes(AtOneMember):
         child = self.hold("k", before=container)
         self.assertIn("without /proc", child.stderr.readline())
         self.assertEqual(self.outcome(child)[0], 0)
+
+
+class WaitAll(AtOneMember):
+    def detach(self, key, how="setsid", options=("--wait-all",)):
+        """Gives clog once its command has succeeded, and has left a job that waits for a line."""
+        job = f'exec 3<&0; {how} sh -c "echo $$ $PPID; exec head -n 1" <&3 &'
+        child = self.hold(key, "--once", "a", *options, script=job)
+        until(lambda: not os.path.exists(f"/proc/{child.command}"))
+        return child
+
+    def test_the_lock_and_the_label_wait_for_a_job_outside_the_group(self):
+        for key, how in ("session", "setsid"), ("group", "timeout 1h"):
+            child = self.detach(key, how)
+            self.key("lock", key, "-w", "0.3", "--", "true", status=1)
+            self.key("get", key, status=3)
+            self.assertEqual((self.outcome(child, "done\n"), self.key("get", key)), ((0, "done\n", ""), "a\n"))
+
+    def test_a_signal_or_a_loss_ends_the_job_and_stores_no_label(self):
+        for key, harm, status in (("term", lambda child: child.terminate(), -signal.SIGTERM),
+                                  ("usr1", lambda child: child.send_signal(signal.SIGUSR1), 128 + signal.SIGUSR1),
+                                  ("kill", lambda child: child.kill(), -signal.SIGKILL),
+                                  ("broken", lambda child: self.key("unlock", "broken"), LOST)):
+            child = self.detach(key)
+            harm(child)
+            self.assertEqual((child.stdout.read(), child.wait()), ("", status), key)
+            self.key("get", key, status=3)
+
+    def test_without_it_an_interrupted_background_job_counts_with_a_warning(self):
+        child = self.detach("k", how="", options=["--quiet"])
+        child.terminate()
+        self.assertIn("use --wait-all", child.stderr.read())
+        self.assertEqual((child.wait(), self.key("get", "k")), (0, "a\n"))
 
 
 class Terminal(AtOneMember):
@@ -240,6 +289,10 @@ class Terminal(AtOneMember):
         os.write(self.terminal, keys.encode())
         until(shown, what=lambda: f"{expected!r} in {self.screen!r}")
 
+    def foreground(self):
+        with contextlib.suppress(FileNotFoundError, ProcessLookupError):
+            return read(f"/proc/{os.tcgetpgrp(self.terminal)}/comm")
+
     def test_the_command_reads_it_and_cannot_be_suspended(self):
         ask = "sh -c 'echo n$((6*7)); read a; echo got $a; read a; echo got $a'"
         for line in f"$LOCK {ask}", f"$LOCK {ask} | cat":
@@ -265,6 +318,14 @@ class Terminal(AtOneMember):
         self.type(f"bash -c 'while :; do $LOCK sh -c \"echo n$((6*7)); exec {FOR_EVER}\"; done'\n", "n42")
         self.type("\x03", "^C")
         self.type("echo status $?\n", "status 130")
+
+    def test_ctrl_c_reaches_the_jobs_that_it_waits_for(self):
+        lock = shlex.join(self.line("lock", "k", "--wait-all", "--"))
+        for waits in "--wait", "":
+            self.type(f"{lock} setsid {waits} sh -c 'echo n$((6*7)); exec {FOR_EVER}'\n", "n42")
+            until(lambda: waits or self.foreground() == b"clog\n")
+            self.type("\x03", "^C")
+            self.type("echo status $?\n", "status 130")
 
 
 class Losses(AtOneMember):

@@ -192,6 +192,16 @@ class Exec(ExecTest):
             self.assertEqual((worker.returncode, printed), (0, b"0.1\n1.2\n"), said)
             self.assertIn(b"record 1: killing the command because it exceeded the reader's timeout", said)
 
+    def test_a_process_that_cannot_be_killed_is_named(self):
+        self.queue(b"a", delivery="timeout=1s")
+        self.shell("mkfifo -m 666 end")
+        with open(self.member.folder + "/end", "r+b", 0):
+            worker = self.start(f"exec {' '.join(USER)} sh -c 'echo $$; read line' < end", "--quiet",
+                                prefix=("setpriv", "--bounding-set=-kill"))
+            line = next(line for line in worker.stderr if b"cannot end" in line)
+            self.assertIn(b"process %d," % int(worker.stdout.readline()), line)
+            worker.kill()
+
     def test_a_failure_has_its_status_and_last_line_as_reason(self):
         self.queue(b"a", b"b", b"c", b"d", delivery="in_flight=4 attempts=1 dead_letter=dead")
         self.work(r"""case $(cat) in
