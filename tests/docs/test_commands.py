@@ -87,6 +87,24 @@ class Member(member.MemberTest):
         for times in "04T00:00:00 04T00:00:01 04T00:01:00", "05T00:00:00 05T00:00:01 05T00:01:00 04T23:59:59":
             self.shell(f"for t in {times}; do PATH=bin:$PATH NOW=2027-01-$t sh -c {shlex.quote(line)} & done; wait")
         self.assertEqual(self.shell("cut -c 9-10 attempts"), b"04\n04\n05\n05\n")
+        self.assertIn(" --wait-all ", line)
+
+    def test_each_unit_signals_only_its_main_process(self):
+        """That process passes the signal on, or lets its children finish."""
+        units = [unit for page in PAGES for unit in re.findall(r"```ini\n(.*?)```", text(page), re.S)
+                 if "ExecStart=" in unit]
+        self.assertTrue(units)
+        self.assertEqual([unit for unit in units if "\nKillMode=mixed\n" not in unit], [])
+
+    def test_the_entry_point_turns_only_a_stop_into_success(self):
+        script, = re.findall(r"```sh\n(.*?)```", text("docs/operate/upgrading.md"), re.S)
+        self.member = self.new_member("myhost")
+        self.member.start()
+        self.shell("mkdir mnt/log/readers/r; echo job > mnt/log/append")
+        consume = f"unshare --pid --fork --mount-proc sh -c {shlex.quote(script)} sh read --reader r -f"
+        self.shell(f"{consume} --attempts 1 --exec false", status=1)
+        self.assertEqual(self.shell(f"{consume} --exec 'kill 1; cat' 2> /dev/null; echo $?; cat mnt/log/readers/r/lag"),
+                         b"job\n0\n0\n")
 
 
 if __name__ == "__main__":
