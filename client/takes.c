@@ -21,6 +21,7 @@ static void abandon(struct queue *queue)
 	for (struct job *job = queue->jobs; job != NULL; job = job->next) {
 		job->doubtful |= job->sent;
 		job->sent = false;
+		job->moved = true;
 	}
 	client_soon(queue->exchange.client);
 }

@@ -201,6 +201,9 @@ static void take_answer(struct job *job, const Log__V1__WorkResponse *response)
 			takes_jobs_introduce(job);
 	} else if (response->event == EVENT(LOST) && response->ok_may_pass && job->sent && !hands_back(job)) {
 		return; /* this notice crossed our `ok` on the wire; the reply to the `ok` follows */
+	} else if (response->event == EVENT(LOST) && job->moved && job->attempt != 0 && !job->confirming) {
+		job->moved = false;
+		takes_jobs_introduce(job); /* this succeeds if the record is still out under our token */
 	} else if (status_of(response) == 0 &&
 	           (!job->confirming || hands_back(job) != (response->event == EVENT(HANDED_BACK)))) {
 		finish(job, -EPROTO);

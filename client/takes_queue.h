@@ -24,6 +24,7 @@ struct job {
 	bool sent;     /* the worker's answer was sent in the current gRPC call */
 	bool doubtful; /* the answer was sent in an earlier call, so it may have taken effect */
 	bool working;  /* the worker said `working` while no call was open, so that must still be sent */
+	bool moved;    /* an earlier call had the job, and its late request may displace this call's */
 };
 
 /* Which of a worker's answers a server supports. Each of its responses shows that. */

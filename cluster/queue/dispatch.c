@@ -325,6 +325,8 @@ static void look_at_window(struct queue *queue, uint64_t now_ms)
 			ticket_move(ticket, TICKET_FAILED);
 		else if (lapsed && !MUTANT(ORPHANS_KEPT))
 			ticket_rest(ticket, NULL);
+		else if (ticket->state == TICKET_OUT && ticket->expired && now_ms >= ticket->displaced_ms)
+			sessions_fail(ticket);
 		else if (ticket->state == TICKET_DEFERRED)
 			ticket_move(ticket, TICKET_ACKED);
 	}

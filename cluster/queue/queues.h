@@ -22,6 +22,12 @@
  *
  * Only that member can say that an attempt has failed. The leader never concludes it from silence.
  *
+ * A worker that moves leaves takes with one token at several members, whose updates reach the leader in any order.
+ * The last request gets the ticket, and *displaces* the other take. That request may be the stale one, so:
+ * - An end that a member only presumes has no effect while a displaced take, or one that a new leader has not heard of
+ *   yet, may still have a lease. In that time the worker can resume the record, as clog's own client does.
+ * - A take that is only described again, in a new epoch or by a new process, does not displace the last request.
+ *
  * Further rules, with their reasons:
  * - The next record goes out before the last acknowledgement is synced, except with in_flight=1: only order needs
  *   the wait.

@@ -151,6 +151,8 @@ static void add_update(struct cluster *cluster, struct take *take)
 	if ((takes->stalled || take->rest_end_ms != 0) &&
 	    (update.kind == UPDATE_WANTS || update.kind == UPDATE_WANTS_NOW))
 		return;
+	if (take->state == TAKE_IN_HAND && take->caller->inherited)
+		update.kind = UPDATE_STAYS; /* unlike UPDATE_HAS, this displaces no other take */
 	if (take->state == TAKE_EXPIRED && take->epoch != takes->session.epoch)
 		update.kind = UPDATE_UNSEEN; /* the session broke during the timeout, so count no attempt */
 	if (update.kind == UPDATE_FAILED || update.kind == UPDATE_UNSEEN)

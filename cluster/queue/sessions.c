@@ -24,6 +24,11 @@ static void part(struct ticket *ticket)
 	ticket->session->slots[ticket->id % TAKE_SLOTS] = NULL;
 	ticket->session->count--;
 	ticket->session = NULL;
+	if (ticket->expired) { /* that failure will never count */
+		free(ticket->reason);
+		ticket->reason = NULL;
+		ticket->expired = false;
+	}
 }
 
 void sessions_answer(struct ticket *ticket, int status)
@@ -51,7 +56,7 @@ void sessions_give(struct ticket *ticket)
 /* Detaches a ticket from its session. If it has a record, no other worker gets that until the member's lease ends. */
 static void orphan(struct ticket *ticket)
 {
-	ticket->due_ms = session_lease_end_ms(ticket->queue->cluster, &ticket->session->end);
+	ticket->due_ms = MAX(ticket->displaced_ms, session_lease_end_ms(ticket->queue->cluster, &ticket->session->end));
 	part(ticket);
 	if (ticket->state == TICKET_WAITING)
 		ticket_end(ticket, 0);
@@ -59,14 +64,24 @@ static void orphan(struct ticket *ticket)
 		ticket_move(ticket, TICKET_ORPHANED);
 }
 
+/* Whether the update comes from a worker's request that no leader has answered yet. */
+static bool is_request(const struct update *update)
+{
+	return update->grant == 0;
+}
+
 /* Attaches the ticket to the update's take, and cancels any take that had it before. */
 static void attach(struct queue_session *session, struct ticket *ticket, const struct update *update)
 {
 	assert(in_slot(session, update->id) == NULL);
-	if (ticket->session != NULL)
-		ticket->displaced_ms = session_lease_end_ms(ticket->queue->cluster, &ticket->session->end);
+	uint64_t lease_end_ms = 0;
+	if (ticket->session != NULL && (ticket->session != session || update->attempt == 0))
+		lease_end_ms = session_lease_end_ms(ticket->queue->cluster, &ticket->session->end);
 	else if (ticket->state == TICKET_ORPHANED && ticket->member != session->end.member)
-		ticket->displaced_ms = ticket->due_ms;
+		lease_end_ms = ticket->due_ms;
+	ticket->displaced_ms = MAX(ticket->displaced_ms, lease_end_ms);
+	if (is_request(update))
+		ticket->last_asked = session->end.member;
 	sessions_answer(ticket, -ECANCELED);
 	session->slots[update->id % TAKE_SLOTS] = ticket;
 	session->count++;
@@ -80,8 +95,7 @@ static void attach(struct queue_session *session, struct ticket *ticket, const s
 		ticket_move(ticket, TICKET_OUT);
 }
 
-/* Whether the worker may still have the record through a take that attach() has displaced. Requests with one token can
- * arrive in any order, so the attached take may be the one that the worker has given up. */
+/* Whether the worker may still have the record through another take than the attached one (queues.h). */
 static bool may_be_elsewhere(const struct ticket *ticket)
 {
 	return cluster_now(ticket->queue->cluster) < ticket->displaced_ms;
@@ -207,8 +221,10 @@ static int resume(struct queue_session *session, struct ticket *ticket, const st
 	                  (ticket->state == TICKET_FAILED || ticket->state == TICKET_RESTING);
 	const bool same_answer = ticket->puts_off ? update_puts_off(update) : update->kind == UPDATE_FAILED;
 	const uint32_t repeated = acks ? TICKETS_ACKED : same_answer ? STATE(TICKET_FAILED) : 0;
+	const bool displaces = update->kind == UPDATE_HAS &&
+	                       (is_request(update) || ticket->member != ticket->last_asked);
 	if (!(late || STATE_IN(ticket->state, TICKETS_OUT | repeated)) || ticket->token != update->token ||
-	    ticket->attempt != update->attempt || (ticket->session != NULL && !acks && update->kind != UPDATE_HAS))
+	    ticket->attempt != update->attempt || (ticket->session != NULL && !acks && !displaces))
 		return -ECANCELED;
 	attach(session, ticket, update);
 	if (late && ticket->state == TICKET_FAILED) { /* that failure will never count */
@@ -237,6 +253,8 @@ static int adopt(struct queue_session *session, struct queue *queue, const struc
 	if (ticket == NULL)
 		return -ENOMEM;
 	attach(session, ticket, update);
+	const struct session_table *ends = &queue->cluster->queues.dispatch.ends;
+	ticket->displaced_ms = ends->since_ms + session_lease_ms(queue->cluster, ends->kind);
 	/* The entry that has the take's outcome may not be committed yet, so the answer waits for it. */
 	ticket->status = resolved ? -EALREADY : 0;
 	ticket_move(ticket, resolved ? TICKET_PROPOSED : TICKET_OUT);
@@ -266,6 +284,16 @@ static int meet(struct cluster *cluster, struct queue_session *session, const st
 	return row == NULL ? -ECANCELED : adopt(session, queue, row, update);
 }
 
+void sessions_fail(struct ticket *ticket)
+{
+	struct queue *queue = ticket->queue;
+	ticket->expired = false;
+	queue->brake.failures += !ticket->puts_off && ticket->attempt == 1 && queue->brake.failures < UINT32_MAX;
+	if (MUTANT(RETRY_EARLY))
+		sessions_answer(ticket, 0);
+	ticket_move(ticket, TICKET_FAILED);
+}
+
 /* Applies a worker's failure or `release TIME` to its ticket. */
 static void fail(struct ticket *ticket, const struct update *update)
 {
@@ -279,10 +307,10 @@ static void fail(struct ticket *ticket, const struct update *update)
 	service_failure_copy(reason, update->reason, update->reason_size);
 	free(ticket->reason);
 	ticket->reason = reason[0] != '\0' ? strdup(reason) : NULL;
-	queue->brake.failures += !ticket->puts_off && ticket->attempt == 1 && queue->brake.failures < UINT32_MAX;
-	if (MUTANT(RETRY_EARLY))
-		sessions_answer(ticket, 0);
-	ticket_move(ticket, TICKET_FAILED);
+	ticket->last_asked = 0;
+	ticket->expired = update->presumed && may_be_elsewhere(ticket);
+	if (!ticket->expired)
+		sessions_fail(ticket);
 }
 
 static void apply_update(struct cluster *cluster, struct queue_session *session, const struct update *update)
@@ -301,6 +329,8 @@ static void apply_update(struct cluster *cluster, struct queue_session *session,
 		return;
 	} else if (update->kind == UPDATE_HAS) {
 		sessions_give(ticket);
+	} else if (update->kind == UPDATE_STAYS) {
+		ticket->last_asked = 0;
 	} else if (update->kind == UPDATE_OK) {
 		ticket_move(ticket, TICKET_ACKED);
 		ticket->queue->brake.failures = 0;
@@ -312,6 +342,7 @@ static void apply_update(struct cluster *cluster, struct queue_session *session,
 	} else if (update->kind == UPDATE_UNSEEN && update->presumed && may_be_elsewhere(ticket)) {
 		tell_over(session, update->id, 0);
 		orphan(ticket);
+		ticket->due_ms = ticket->displaced_ms;
 	} else if (update->kind == UPDATE_UNSEEN) {
 		ticket->declined = !update->presumed;
 		sessions_answer(ticket, 0);

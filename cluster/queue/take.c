@@ -210,6 +210,11 @@ int take_op(struct service *service, struct service_take *caller)
 	takes->extra_count += extra;
 	pool_force(&takes->pool, &caller->user, &take->charge, 1);
 	TAILQ_INSERT_TAIL(&takes->all, take, link);
+	if (caller->inherited) {
+		take_move(takes, take, TAKE_ARRIVING);
+		caller->state = SERVICE_TAKE_IN_HAND;
+		take_move(takes, take, TAKE_IN_HAND);
+	}
 	mark_changed(cluster, take);
 	cluster->host->wake_soon(cluster->host);
 	return 0;
@@ -245,13 +250,15 @@ void take_working_op(struct service *service, struct service_take *caller)
 
 void take_end_op(struct service *service, struct service_take *caller, int how)
 {
-	static const enum take_state ends[] = {[SERVICE_TAKE_FAILED] = TAKE_FAILED,
-	                                       [SERVICE_TAKE_UNSEEN] = TAKE_UNSEEN,
-	                                       [SERVICE_TAKE_STAY] = TAKE_STAYING,
-	                                       [SERVICE_TAKE_EXPIRED] = TAKE_EXPIRED,
-	                                       [SERVICE_TAKE_VANISHED] = TAKE_VANISHED};
-	if (caller->inner != NULL)
-		release(cluster_of(service), caller->inner, ends[how]);
+	static const enum take_state ends[] = {
+		[SERVICE_TAKE_FAILED] = TAKE_FAILED,     [SERVICE_TAKE_UNSEEN] = TAKE_UNSEEN,
+		[SERVICE_TAKE_STAY] = TAKE_STAYING,      [SERVICE_TAKE_EXPIRED] = TAKE_EXPIRED,
+		[SERVICE_TAKE_VANISHED] = TAKE_VANISHED, [SERVICE_TAKE_UNSENT] = TAKE_UNSEEN};
+	struct take *take = caller->inner;
+	if (take == NULL)
+		return;
+	release(cluster_of(service), take, ends[how]);
+	take->update.presumed |= how == SERVICE_TAKE_UNSENT;
 }
 
 uint64_t take_unhandled_op(struct service *service, const struct service_hold *hold, uint64_t offset, uint64_t *end)

@@ -53,7 +53,9 @@ struct ticket {
 	bool declined; /* its worker has handed the record back, and cannot acknowledge it any more */
 	int status;    /* the status for the worker once `entry` is applied */
 	uint64_t due_ms, entry;
-	uint64_t displaced_ms; /* when the lease ends of the last take that another one has displaced; 0: none */
+	uint64_t displaced_ms; /* until then, the worker may have the record through another take (queues.h) */
+	uint64_t last_asked; /* the member that got the worker's last request; 0: unknown, or the worker has left it */
+	bool expired;        /* the attached take has timed out, which counts as a failure at displaced_ms */
 	/* The details of the worker's last failure or `release TIME`. */
 	char *reason;      /* NULL: none. It stays with the record until the next failure, or until it is stored */
 	uint64_t pause_ns; /* the pause that the worker asked for; 0: none; SERVICE_PAUSE_FINAL: no retry */
@@ -160,6 +162,8 @@ void sessions_give(struct ticket *ticket);
 void sessions_answer(struct ticket *ticket, int status);
 /* Detaches the ticket's take, and answers it with success once the last proposed entry is applied. */
 void sessions_promise(struct ticket *ticket);
+/* Counts the failure or `release TIME` whose details the ticket has. It must be TICKET_OUT. */
+void sessions_fail(struct ticket *ticket);
 /* Applies the members' updates that were deferred until this reader's agenda was loaded. */
 void sessions_replay(struct cluster *cluster, uint32_t reader);
 /* Sends each member its pending updates, and renews its lease if it has asked for that. */

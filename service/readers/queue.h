@@ -64,6 +64,9 @@ struct service_take {
 	uint32_t attempt;         /* from 1 */
 	enum service_proof proof; /* whether token, offset and attempt are known to come from this cluster */
 	bool relayed;             /* the worker is a separate process, so the caller's death is not a failed attempt */
+	/* Only at a member: resumes a take of its previous process, although the worker has not asked. The take is
+	 * IN_HAND at once, without a call of cb. It ends with -ECANCELED if the worker has moved on meanwhile. */
+	bool inherited;
 	/* The caller sets this while clog rather than the worker causes a delay, as when the record is being read or
 	 * crosses a slow link. That extends the timeout, by at most an append's deadline. If such a delay lasts longer,
 	 * the timeout does not count as a failed attempt. */
@@ -106,6 +109,8 @@ enum service_take_end {
 	 * member has lost touch with its leader meanwhile, because the worker may have tried to resume elsewhere. */
 	SERVICE_TAKE_EXPIRED,  /* the worker's time has run out */
 	SERVICE_TAKE_VANISHED, /* the worker has closed its connection: as STAY, and then as EXPIRED */
+	/* Only for members: as UNSEEN, but the worker may have got the record by repeating its request elsewhere. */
+	SERVICE_TAKE_UNSENT,
 };
 /* Ends a take in any state; cb is not called any more. */
 void service_take_end(struct service *service, struct service_take *take, enum service_take_end how);

@@ -43,7 +43,7 @@ static void leave_unsent(struct job *job)
 void work_jobs_end(struct job *job, enum service_take_end how)
 {
 	struct work *work = job->call->state;
-	service_take_end(job->call->rpc->service, &job->take, job->seen ? how : SERVICE_TAKE_UNSEEN);
+	service_take_end(job->call->rpc->service, &job->take, job->seen ? how : SERVICE_TAKE_UNSENT);
 	tdelete(job, &job->call->rpc->job_tree, compare);
 	leave_unsent(job);
 	CHAIN_LEAVE(job, next, place);
@@ -136,7 +136,8 @@ void work_jobs_send(struct call *call)
 	while (!call->done && work->unsent != NULL && call_room(call)) {
 		const bool waited = work->cursor.waiting;
 		work->cursor.offset = work->unsent->take.offset;
-		const int rc = service_cursor_peek(&work->cursor, work->unsent_count);
+		const bool revoked = work->unsent->take.state == SERVICE_TAKE_OVER;
+		const int rc = revoked ? -ESTALE : service_cursor_peek(&work->cursor, work->unsent_count);
 		if (rc == SERVICE_PENDING && !waited)
 			call_keep(call);
 		call->wants_room |= rc == SERVICE_CURSOR_NO_ROOM;
@@ -233,7 +234,9 @@ static void on_take(struct service_take *take, void *arg)
 	struct call *call = job->call;
 	struct work *work = call->state;
 	if (take->state == SERVICE_TAKE_OVER && take->status == -ECANCELED && !job->seen) {
-		take_again(job);
+		/* The worker may have left a blocked call and got the record elsewhere. Asking now would take it away. */
+		if (job->unsent_place == NULL || call_room(call))
+			take_again(job);
 	} else if (take->state == SERVICE_TAKE_OVER) {
 		over(job);
 	} else if (job->seen) {

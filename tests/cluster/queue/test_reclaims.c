@@ -144,6 +144,103 @@ static void an_overtaken_request_that_ends_unseen_does_not_free_the_record(void 
 	overtake_a_request(SERVICE_TAKE_UNSEEN);
 }
 
+static bool lose_answers_to_1(struct several *all, size_t from, size_t to, struct message *message)
+{
+	return to == 1 && message->type == MESSAGE_TAKES_RESULT;
+}
+
+/* A request at m2 displaces the take at m1, which does not hear of that. */
+static struct service_take *displace(const struct service_take *take)
+{
+	several.filter = lose_answers_to_1;
+	struct service_take *other = jobs_start(2, (struct service_take){.token = take->token});
+	jobs_expect(other, 0, 1);
+	return other;
+}
+
+static void end_a_stale_take(enum service_take_end how)
+{
+	jobs_found(3, 1);
+	JOBS_DELIVER(.retry_ns = NS_PER_MS, .retry_most_ns = NS_PER_MS);
+	struct service_take *real = jobs_take(1, 0, 1), *rival = jobs_ask(0);
+	jobs_end(2, displace(real), how);
+	several_pass(&several, lease_ms(0) / 3);
+	WAITS(rival);
+	several.filter = NULL;
+	several_pass(&several, 2 * lease_ms(0));
+	assert_int_equal(jobs_seen(0).failing, 0);
+	assert_int_equal(jobs_ok(1, real), 0);
+	WAITS(rival);
+}
+
+static void a_stale_take_that_is_unsent_does_not_free_the_record(void **state)
+{
+	end_a_stale_take(SERVICE_TAKE_UNSENT);
+}
+
+static void a_stale_take_that_expires_does_not_free_the_record(void **state)
+{
+	end_a_stale_take(SERVICE_TAKE_EXPIRED);
+}
+
+static void a_timeout_just_after_a_move_still_counts(void **state)
+{
+	jobs_found(3, 1);
+	struct service_take *moved = resume(2, jobs_take(1, 0, 1));
+	jobs_expect(moved, 0, 1);
+	jobs_end(2, moved, SERVICE_TAKE_EXPIRED);
+	jobs_take(0, 0, 2);
+}
+
+static void a_member_that_has_missed_a_move_does_not_take_the_record_back(void **state)
+{
+	jobs_found(3, 1);
+	struct service_take *stale = jobs_take(1, 0, 1), *real = displace(stale);
+	several.filter = NULL;
+	assert_int_equal(jobs_outcome(stale), -ECANCELED);
+	assert_int_equal(real->state, SERVICE_TAKE_IN_HAND);
+}
+
+static void a_new_leader_that_hears_a_stale_end_first_does_not_free_the_record(void **state)
+{
+	jobs_found(3, 1);
+	struct service_take *stale = jobs_take(1, 0, 1), *real = displace(stale), *rival = jobs_ask(0);
+	several_lose(&several, 2, MESSAGE_TAKES, 1000);
+	several_elect(&several, 1);
+	jobs_end(1, stale, SERVICE_TAKE_EXPIRED);
+	several_pass(&several, lease_ms(0) / 6);
+	several.filter = NULL;
+	several_pass(&several, 2 * lease_ms(0));
+	WAITS(rival);
+	assert_int_equal(jobs_ok(2, real), 0);
+}
+
+static struct service_take *inherit(size_t at, const struct service_take *take)
+{
+	return jobs_start(at, (struct service_take){.token = take->token, .attempt = 1, .inherited = true});
+}
+
+static void an_inherited_take_keeps_its_record_but_displaces_no_other_take(void **state)
+{
+	jobs_found(3, 1);
+	struct service_take *take = jobs_take(0, 0, 1), *rival = jobs_ask(2);
+	for (int i = 0; i < 2; i++) { /* as the leader, and then as a follower */
+		several_elect(&several, (size_t)i);
+		jobs_end(0, take, SERVICE_TAKE_STAY);
+		several_close(&several, 0);
+		several_open(&several, 0);
+		several_lead(&several);
+		take = inherit(0, take);
+		several_pass(&several, 2 * lease_ms(0));
+		assert_int_equal(take->state, SERVICE_TAKE_IN_HAND);
+	}
+	struct service_take *moved = resume(1, take);
+	assert_int_equal(jobs_outcome(take), -ECANCELED);
+	assert_int_equal(jobs_outcome(inherit(0, take)), -ECANCELED);
+	assert_int_equal(moved->state, SERVICE_TAKE_IN_HAND);
+	WAITS(rival);
+}
+
 static void restart_with_a_record(size_t members, size_t at)
 {
 	jobs_found(members, 2);
@@ -294,6 +391,12 @@ int main(void)
 		several_test(a_take_goes_on_at_another_member_under_its_token),
 		several_test(an_overtaken_request_that_stays_does_not_free_the_record),
 		several_test(an_overtaken_request_that_ends_unseen_does_not_free_the_record),
+		several_test(a_stale_take_that_is_unsent_does_not_free_the_record),
+		several_test(a_stale_take_that_expires_does_not_free_the_record),
+		several_test(a_timeout_just_after_a_move_still_counts),
+		several_test(a_member_that_has_missed_a_move_does_not_take_the_record_back),
+		several_test(a_new_leader_that_hears_a_stale_end_first_does_not_free_the_record),
+		several_test(an_inherited_take_keeps_its_record_but_displaces_no_other_take),
 		several_test(a_take_goes_on_after_a_restart_of_a_follower),
 		several_test(a_take_goes_on_after_a_restart_of_the_only_member),
 		several_test(a_member_that_stops_commits_its_acknowledgements),

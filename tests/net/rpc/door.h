@@ -36,7 +36,7 @@ struct door {
 	size_t take_count;
 	uint64_t taken;
 	int take_failure;                   /* the status that takes end with instead */
-	size_t ends[SERVICE_TAKE_VANISHED + 1]; /* of takes that had a record in hand */
+	size_t ends[SERVICE_TAKE_UNSENT + 1];       /* of takes that had a record in hand */
 	struct service_lock *locks[DOOR_LOCKS_MAX]; /* all are granted, or end as takes do */
 	size_t lock_count;
 	uint64_t leader;

@@ -339,9 +339,29 @@ static void a_silent_worker_keeps_only_the_records_that_were_sent(void **state)
 	assert_int_equal(door->take_count, 10);
 	work_tick(&door->rpc, rpc_now(&door->rpc) + RPC_PING_MS + RPC_PONG_MS);
 	assert_int_equal(door->ends[SERVICE_TAKE_VANISHED], 1);
-	assert_int_equal(door->ends[SERVICE_TAKE_UNSEEN], 9);
+	assert_int_equal(door->ends[SERVICE_TAKE_UNSENT], 9);
 	client_exchange(client);
 	assert_string_equal(client->calls[stream].status, "14");
+}
+
+static void a_blocked_call_replaces_a_revoked_record_only_when_it_has_room(void **state)
+{
+	struct client *client = *state;
+	struct door *door = &client->door;
+	Log__V1__WorkRequest request = LOG__V1__WORK_REQUEST__INIT;
+	for (request.take = 0; request.take < 2; request.take++) {
+		door->records[door->count].data = calloc(1, RPC_OUTPUT_SIZE);
+		door->records[door->count++].size = RPC_OUTPUT_SIZE;
+	}
+	work(client, &request);
+	door_answer(door);
+	struct service_take *unsent = door->takes[door->takes[0]->delayed ? 0 : 1];
+	unsent->state = SERVICE_TAKE_OVER;
+	unsent->status = -ECANCELED;
+	unsent->cb(unsent, unsent->arg);
+	assert_int_not_equal(door->takes[1]->state, SERVICE_TAKE_WAITING);
+	client_exchange(client);
+	assert_true(door->served == 1 && door->takes[1]->state == SERVICE_TAKE_WAITING);
 }
 
 static void a_member_without_a_leader_sends_its_workers_away(void **state)
@@ -397,6 +417,8 @@ int main(void)
 	                                        client_tear_down),
 		cmocka_unit_test_setup_teardown(who_pings_slowly_stays, client_set_up, client_tear_down),
 		cmocka_unit_test_setup_teardown(a_call_has_no_more_takes_than_it_may, client_set_up, client_tear_down),
+		cmocka_unit_test_setup_teardown(a_blocked_call_replaces_a_revoked_record_only_when_it_has_room,
+	                                        client_set_up, client_tear_down),
 		cmocka_unit_test_setup_teardown(a_silent_worker_keeps_only_the_records_that_were_sent, client_set_up,
 	                                        client_tear_down),
 		cmocka_unit_test_setup_teardown(a_member_without_a_leader_sends_its_workers_away, client_set_up,

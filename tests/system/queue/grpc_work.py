@@ -263,6 +263,11 @@ class Scripted(unittest.TestCase, clog_pb2_grpc.ClogServicer, log_pb2_grpc.LogSe
         self.assertEqual(self.outcome([record, None], [{"event": "LOST"}])[0], errno.ETIMEDOUT)
         self.assertEqual(self.outcome([record, {"event": "LOST"}])[0], errno.ECANCELED)
 
+    def test_a_job_that_the_last_call_has_displaced_is_resumed(self):
+        record, lost = {"record": {"value": b"x"}}, {"event": "LOST", "ok_may_pass": True}
+        self.outcome([None], [record, lost, {"event": "RESUMED"}], word=("working",))
+        until(lambda: self.heard == ["take", "take", "working", "resume"], what="the worker asks for its job again")
+
     def test_a_word_is_repeated_and_never_becomes_an_acknowledgement(self):
         record, fail = {"record": {"value": b"x"}, "confirms": True}, ("fail", b"why")
         self.assertEqual(self.outcome([record, None], [{"event": "HANDED_BACK", "confirms": True}], word=fail)[::2],
