@@ -207,6 +207,9 @@ static void send_commands(struct cluster *cluster)
 		const bool again = transit->state == COMMAND_OVERDUE;
 		if (transit->state != COMMAND_UNSENT && !again)
 			continue;
+		/* A break is sent only once. A leader that is not ready refuses it, or drops it in version 0.6.0. */
+		if (command->kind == SERVICE_BREAK_LOCKS && !here && queues_await_leader(cluster))
+			continue;
 		request_move(cluster, command, COMMAND_SENT);
 		transit->repeated = again;
 		transit->asked = here ? cluster->identity.id : cluster->leader;

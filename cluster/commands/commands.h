@@ -46,7 +46,8 @@ void promise_take(struct cluster *cluster, uint64_t origin, const struct message
 void promise_keep(struct cluster *cluster);
 /* As leader: retries the requests that had to wait (VERDICT_WAIT). */
 void promise_resume(struct cluster *cluster);
-/* After losing the leadership: drops the unanswered requests, whose senders will ask the next leader. */
+/* After losing the leadership: drops the unanswered requests, whose senders will ask the next leader. It refuses
+ * those that are never repeated, if they have had no effect. */
 void promise_resign(struct cluster *cluster);
 /* Frees all requests without answering them. */
 void promise_finish(struct cluster *cluster);

@@ -30,6 +30,24 @@ static void answer(struct cluster *cluster, uint64_t origin, const struct messag
 	deliver(cluster, origin, result);
 }
 
+/* Whether the request carries a command that is not `repeatable` (service/command.c). */
+static bool is_sent_once(const struct message *message)
+{
+	struct control control;
+	if (message->type == MESSAGE_CHANGE)
+		return message->request.change == CHANGE_TRANSFER;
+	return message->type == MESSAGE_CONTROL && control_decode(message->data, message->size, &control) == 0 &&
+	       control.type == CONTROL_BREAK;
+}
+
+/* Gives up a request that has had no effect here. One that is sent only once is refused, or its sender would wait for
+ * the deadline and report an unknown outcome. Any other gets no answer, since an earlier copy may have had effect. */
+static void decline(struct cluster *cluster, uint64_t origin, const struct message *message)
+{
+	if (is_sent_once(message))
+		answer(cluster, origin, &(struct message_result){.number = message->request.number, .status = -EAGAIN});
+}
+
 /* Returns 0 if a change of a setting may be proposed. A delayed duplicate could undo a later change, so the leader
  * accepts only requests of its own term, which arrive in order. */
 static int admit_setting(struct cluster *cluster, const struct message *message, const struct control *control)
@@ -103,15 +121,17 @@ static struct parked **find_parked(struct parked **at, uint64_t origin, uint64_t
 	return at;
 }
 
-/* Queues a copy of a request, once. Without room for it, it is dropped; its sender retries or times out. */
+/* Queues a copy of a request, once. Without room for it, it is declined. */
 static void park(struct cluster *cluster, struct parked **list, uint64_t origin, const struct message *message)
 {
 	struct parked **at = find_parked(list, origin, message->request.number);
-	if (*at != NULL || cluster->requests.count >= REQUESTS_MAX)
+	if (*at != NULL)
 		return;
-	struct parked *parked = malloc(sizeof *parked + message->size);
-	if (parked == NULL)
+	struct parked *parked = cluster->requests.count < REQUESTS_MAX ? malloc(sizeof *parked + message->size) : NULL;
+	if (parked == NULL) {
+		decline(cluster, origin, message);
 		return;
+	}
 	*parked = (struct parked){.origin = origin, .since_ms = cluster_now(cluster), .message = *message};
 	if (message->size > 0)
 		parked->message.data = memcpy(parked + 1, message->data, message->size);
@@ -207,6 +227,8 @@ void promise_receive(struct cluster *cluster, const struct message *message)
 		request_send_result(cluster, message->from, known, NULL, 0);
 	else if (takes && !cluster->stopping)
 		promise_take(cluster, message->from, message);
+	else
+		decline(cluster, message->from, message);
 }
 
 void promise_keep(struct cluster *cluster)
@@ -250,8 +272,17 @@ void promise_keep(struct cluster *cluster)
 	}
 }
 
-/* Empties a list of waiting requests. With `again`, it retries each one that has not been answered. */
-static void unpark(struct cluster *cluster, struct parked **list, bool again)
+static void retry(struct cluster *cluster, uint64_t origin, const struct message *message)
+{
+	if (cluster_ready(cluster))
+		promise_take(cluster, origin, message);
+	else
+		decline(cluster, origin, message);
+}
+
+/* Empties a list of waiting requests. Passes each one that has not been answered to `handle`, unless that is NULL. */
+static void unpark(struct cluster *cluster, struct parked **list,
+                   void (*handle)(struct cluster *cluster, uint64_t origin, const struct message *message))
 {
 	struct parked *next = *list;
 	*list = NULL;
@@ -259,16 +290,16 @@ static void unpark(struct cluster *cluster, struct parked **list, bool again)
 		struct parked *parked = next;
 		next = parked->next;
 		cluster->requests.count--;
-		if (again && cluster->failure == 0 && cluster_ready(cluster) &&
+		if (handle != NULL && cluster->failure == 0 &&
 		    peer_kept_answer(cluster, parked->origin, parked->message.request.number) == NULL)
-			promise_take(cluster, parked->origin, &parked->message);
+			handle(cluster, parked->origin, &parked->message);
 		free(parked);
 	}
 }
 
 void promise_resume(struct cluster *cluster)
 {
-	unpark(cluster, &cluster->requests.parked, true);
+	unpark(cluster, &cluster->requests.parked, retry);
 }
 
 void promise_resign(struct cluster *cluster)
@@ -278,14 +309,15 @@ void promise_resign(struct cluster *cluster)
 		if (request->entry == UINT64_MAX)
 			request->entry = 0;
 	promise_keep(cluster);
+	unpark(cluster, &cluster->requests.parked, decline);
 	echo_forget(cluster);
 	promise_finish(cluster);
 }
 
 void promise_finish(struct cluster *cluster)
 {
-	unpark(cluster, &cluster->requests.parked, false);
-	unpark(cluster, &cluster->requests.changes, false);
+	unpark(cluster, &cluster->requests.parked, NULL);
+	unpark(cluster, &cluster->requests.changes, NULL);
 	while (cluster->requests.promised != NULL)
 		request_drop(cluster, &cluster->requests.promised);
 }

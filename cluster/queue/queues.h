@@ -164,6 +164,8 @@ void queues_finish(struct cluster *cluster);
 /* ---- report.c ---- */
 
 extern const struct session_kind queues_session_kind;
+/* Whether this member waits for the leader's first answer in its session. Only a leader that is ready answers. */
+bool queues_await_leader(const struct cluster *cluster);
 /* Handles a MESSAGE_TAKES or a MESSAGE_TAKES_RESULT. */
 void queues_receive(struct cluster *cluster, const struct message *message);
 

@@ -99,6 +99,13 @@ static void receive_result(struct cluster *cluster, const struct message *messag
 	deliver(cluster);
 }
 
+bool queues_await_leader(const struct cluster *cluster)
+{
+	const struct session_member *session = &cluster->queues.takes.session;
+	return cluster->logs.served.level >= SERVICE_QUEUE_LEVEL && !cluster_detached(cluster) &&
+	       !(session_member_has_epoch(session, cluster->term, cluster->leader) && session->received > 0);
+}
+
 void queues_receive(struct cluster *cluster, const struct message *message)
 {
 	struct session_head head;

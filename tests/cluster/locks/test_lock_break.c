@@ -145,6 +145,74 @@ static void a_break_waits_until_a_new_leader_knows_all_holders(void **state)
 	assert_int_equal(first.status, -ECANCELED);
 }
 
+static bool starve_leader_2(struct several *all, size_t from, size_t to, struct message *message)
+{
+	return to == 2 && message->type == MESSAGE_APPEND_RESULT;
+}
+
+/* Makes member 2 a leader that cannot commit its first entry until the filter is removed. */
+static void elect_unready(void)
+{
+	found_with_waiter();
+	several.filter = starve_leader_2;
+	assert_int_equal(several_transfer(&several, 0, 2), 0);
+	several_pass(&several, CHECK_MS);
+	assert_int_equal(several_cluster(&several, 0)->leader, several.nodes[2].id);
+	assert_false(cluster_ready(several_cluster(&several, 2)));
+}
+
+static void a_break_is_sent_only_to_a_leader_that_is_ready(void **state)
+{
+	struct told early = break_all();
+	elect_unready();
+	several_tell(&several, 0, &early);
+	several_settle(&several);
+	several.filter = NULL;
+	several_pass(&several, LOCKED_LEASE_MS + CLUSTER_ELECTION_MS);
+	assert_true(early.answers == 1 && early.command.status == 0 && early.command.lock_count == 1);
+}
+
+static void a_leader_that_is_not_ready_refuses_an_older_members_break(void **state)
+{
+	unsigned char code[CONTROL_SIZE_MAX];
+	elect_unready();
+	const struct told early = break_all();
+	const struct control control = command_control(&early.command);
+	several_forge(&several, 0, 2,
+	              &(struct message){.type = MESSAGE_CONTROL,
+	                                .term = several_cluster(&several, 2)->term,
+	                                .request.number = 7,
+	                                .data = code,
+	                                .size = control_encode(&control, code)});
+	several_settle(&several);
+	assert_int_equal(several.result_status, -EAGAIN);
+}
+
+static void a_leader_that_resigns_refuses_the_breaks_that_wait(void **state)
+{
+	struct told own = break_all(), forwarded = break_all();
+	found_with_waiter();
+	several_lose(&several, 1, MESSAGE_LOCKS, 1000); /* so the grace lasts */
+	several_elect(&several, 2);
+	several_tell(&several, 2, &own);
+	several_tell(&several, 0, &forwarded);
+	several_pass(&several, CLUSTER_ELECTION_MS);
+	several_elect(&several, 0);
+	assert_true(own.command.status == -EAGAIN && forwarded.command.status == -EAGAIN);
+	assert_int_equal(first.state, SERVICE_LOCK_HELD);
+}
+
+static void a_former_leader_refuses_breaks_and_transfers(void **state)
+{
+	found_with_waiter();
+	several_pass(&several, CLUSTER_ELECTION_MS);
+	several.cut[2][1] = true; /* member 1 does not hear of the new leader */
+	assert_int_equal(several_transfer(&several, 0, 2), 0);
+	assert_int_equal(break_locks(1, 0), -EAGAIN);
+	assert_int_equal(several_transfer(&several, 1, 1), -EAGAIN);
+	assert_int_equal(first.state, SERVICE_LOCK_HELD);
+}
+
 /* Makes the reports of member 0 look like those of version 0.5.0. */
 static bool report_as_older(struct several *all, size_t from, size_t to, struct message *message)
 {
@@ -179,6 +247,10 @@ int main(void)
 		several_test(a_member_that_has_missed_the_break_hears_of_it_in_its_next_epoch),
 		several_test(only_the_named_holders_are_broken),
 		several_test(a_break_waits_until_a_new_leader_knows_all_holders),
+		several_test(a_break_is_sent_only_to_a_leader_that_is_ready),
+		several_test(a_leader_that_is_not_ready_refuses_an_older_members_break),
+		several_test(a_leader_that_resigns_refuses_the_breaks_that_wait),
+		several_test(a_former_leader_refuses_breaks_and_transfers),
 		several_test(an_older_member_keeps_its_locks_and_gets_only_rows_that_it_knows),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
