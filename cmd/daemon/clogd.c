@@ -185,6 +185,10 @@ static void begin_unmounting(struct clogd *clogd)
 static void begin_draining(struct clogd *clogd)
 {
 	clogd->phase = PHASE_DRAINING;
+	if (clogd->http != NULL) {
+		http_leave(clogd->http, &clogd->places.handover.leases);
+		handover_save_leases(&clogd->places.handover);
+	}
 	if (clogd->started)
 		cluster_stop(clogd->cluster, take_drained, clogd);
 	else
@@ -325,6 +329,7 @@ static int serve_http(struct clogd *clogd, struct clog_error *err)
 {
 	const struct http_options options = {.acceptor = accept_at(clogd, clogd->options.http, NULL),
 	                                     .names = clogd->options.http_name,
+	                                     .leases = &clogd->places.handover.leases,
 	                                     .split_long_lines = clogd->options.split_long_lines,
 	                                     .tls_folder = clogd->options.tls};
 	return clogd->options.http == NULL
@@ -439,9 +444,8 @@ static int run(struct clogd *clogd)
 	}
 	uv_run(&clogd->loop, UV_RUN_DEFAULT);
 	http_free(clogd->http);
-	const int left = uv_loop_close(&clogd->loop);
+	const int left __attribute__((unused)) = uv_loop_close(&clogd->loop);
 	assert(left == 0);
-	(void)left;
 	if (clogd->up)
 		observe_event(OBSERVE_INFO, "stopped", OBSERVE_NUMBER("status", (uint64_t)clogd->status));
 	free(clogd->places.config);

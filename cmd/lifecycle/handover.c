@@ -13,6 +13,7 @@
 #include <string.h>
 #include <sys/mman.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <systemd/sd-bus.h>
@@ -60,6 +61,16 @@ static bool is_whole(const struct fs_left *left)
 	return left->device >= 0 && left->kept >= 0 && left->folder >= 0;
 }
 
+static void read_leases(struct handover *handover)
+{
+	struct stat attr;
+	if (handover->applied < 0 || fstat(handover->applied, &attr) != 0 || (size_t)attr.st_size <= sizeof(uint64_t) ||
+	    buffer_reserve(&handover->leases, (size_t)attr.st_size) != 0)
+		return;
+	const ssize_t size = pread(handover->applied, handover->leases.data, (size_t)attr.st_size, sizeof(uint64_t));
+	handover->leases.size = size > 0 ? (size_t)size : 0;
+}
+
 void handover_begin(struct handover *handover, char **arguments)
 {
 	char **names = NULL;
@@ -76,6 +87,7 @@ void handover_begin(struct handover *handover, char **arguments)
 		free(names[i]);
 	}
 	free(names);
+	read_leases(handover);
 }
 
 struct fs_left *handover_at(struct handover *handover, const char *folder)
@@ -128,6 +140,13 @@ _Atomic uint64_t *handover_applied(struct handover *handover)
 		return NULL;
 	void *const word = mmap(NULL, sizeof(uint64_t), PROT_READ | PROT_WRITE, MAP_SHARED, handover->applied, 0);
 	return word == MAP_FAILED ? NULL : word;
+}
+
+void handover_save_leases(struct handover *handover)
+{
+	if (handover->leases.size > 0)
+		(void)!pwrite(handover->applied, handover->leases.data, handover->leases.size, sizeof(uint64_t));
+	buffer_finish(&handover->leases);
 }
 
 /* ---- Handing over to the next process ---- */

@@ -4,10 +4,14 @@
  * SIGTERM, but leaves the mounts, and executes that binary. The mounts' descriptors are passed by systemd's protocol
  * (sd_listen_fds(3)), so they can come from the old process or from systemd. A shared 64-bit *word* goes with them, so
  * that the next process cannot contradict anything that the mounts have shown. It holds the last entry that a member
- * has applied (cluster_host.applied), or the id of a client's cluster. */
+ * has applied (cluster_host.applied), or the id of a client's cluster.
+ *
+ * The word's file may continue with the leases of HTTP's clients. Every version cuts the file after the word when it
+ * starts, so they reach only the very next process. */
 #ifndef CLOG_CMD_LIFECYCLE_HANDOVER_H
 #define CLOG_CMD_LIFECYCLE_HANDOVER_H
 
+#include "base/buffer/buffer.h"
 #include "cmd/options/config.h"
 #include "fs/fs.h"
 
@@ -25,11 +29,12 @@ struct handover {
 	struct fs_left mounts[CONFIG_MOUNTS_MAX];
 	size_t count; /* of mounts */
 	int applied;  /* the memfd with the 64-bit word that the next process inherits; -1: none */
+	struct buffer leases;         /* from the previous process, or for the next (http_options.leases) */
 	struct handover_check *check; /* the running --check of the new binary; NULL: none */
 	bool postponed;               /* an accepted hand-over waits for an outage to end; handover_check resets this */
 };
 
-/* Collects the mounts inherited from the previous process, and records how this program was started. Borrows the
+/* Collects the mounts and leases of the previous process, and records how this program was started. Borrows the
  * NULL-terminated `arguments`. Call it first, before anything can touch a mount. */
 void handover_begin(struct handover *handover, char **arguments);
 /* Returns the inherited mount at a folder, given as in the options, or NULL. */
@@ -45,6 +50,8 @@ void handover_end(struct handover *handover);
 /* Maps the 64-bit word inherited from the previous process, or a new one that is 0. It is never unmapped. Returns NULL
  * if out of memory. */
 _Atomic uint64_t *handover_applied(struct handover *handover);
+/* Moves `leases` into the word's file, for the next process. Without memory they are lost, as in a crash. */
+void handover_save_leases(struct handover *handover);
 
 /* Runs the binary at this program's path with --check, unless a check is already running. If it accepts the options,
  * calls accepted(arg) on the loop. Otherwise logs the event handover_refused; the reason is on stderr. */

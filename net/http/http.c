@@ -106,6 +106,8 @@ int http_open(struct http **made, struct uv_loop_s *loop, struct service *servic
 	uv_timer_init(loop, &http->sweep);
 	http->sweep.data = http;
 	*made = http; /* the caller's, also when it could not be opened: it has handles on the loop */
+	if (options->leases != NULL)
+		http_lease_resume_all(http, options->leases);
 	return open_all(http, options->acceptor, err);
 }
 
@@ -120,6 +122,13 @@ void http_stop(struct http *http, void (*stopped)(void *arg), void *arg)
 		if (connection->request != NULL && connection->request->watching)
 			http_tail_stop(connection->request);
 	uv_timer_start(&http->sweep, look, 0, HTTP_SWEEP_MS / 10);
+}
+
+void http_leave(struct http *http, struct buffer *leases)
+{
+	assert(http->stopping && http->request_count == 0);
+	http_consumer_leave(http, leases);
+	http_worker_leave(http, leases);
 }
 
 static void on_channels_closed(void *arg)

@@ -5,6 +5,7 @@
 
 #include "net/acceptor/acceptor.h"
 
+struct buffer;
 struct clog_error;
 struct http;
 struct uv_loop_s;
@@ -15,6 +16,7 @@ struct http_options {
 	const char *names;      /* the public NAME[:PORT],... of proxies in front of it, or NULL; borrowed */
 	const char *tls_folder; /* the folder of the TLS certificates, or NULL without TLS; borrowed */
 	bool split_long_lines;  /* split a line that is too long for one record into several records */
+	struct buffer *leases;  /* from the previous process's http_leave, or NULL; http_open resumes and frees them */
 };
 
 /* Starts the HTTP server. Errors come with a message: -EADDRINUSE and the like, -EINVAL for an invalid address, -EACCES
@@ -30,7 +32,10 @@ void http_reload(struct http *http, const struct fileset *files);
 /* Stops accepting requests. Calls stopped(arg) later, once the requests in progress have been answered and all
  * connections have closed. */
 void http_stop(struct http *http, void (*stopped)(void *arg), void *arg);
-/* Closes the server's libuv handles. The server must have stopped, or never have been used. NULL is allowed. */
+/* Ends the leases of workers and consumers, and appends them to the buffer. Call it after the server has
+ * stopped, and just before the service stops: the leader then reserves their records for 3 s. */
+void http_leave(struct http *http, struct buffer *leases);
+/* Closes the server's libuv handles. The server must have stopped and left, or never have been used. NULL is allowed. */
 void http_close(struct http *http);
 /* Frees the server, once the loop has run the close callbacks of its handles. NULL is allowed. */
 void http_free(struct http *http);

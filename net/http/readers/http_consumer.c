@@ -17,6 +17,7 @@
 #include <sys/param.h>
 
 #define ACQUIRE_MS 2000u /* the least time allowed to acquire the reader and commit, even with ?wait=0 */
+#define RESUME_MS 10000u /* the time allowed to acquire the reader again after a reload */
 
 struct http_consumer {
 	struct http *http;
@@ -25,9 +26,10 @@ struct http_consumer {
 	struct service_hold hold;
 	struct service_watch watch; /* watches the log for new records while a request waits */
 	uint64_t grant, offset;     /* copied from `hold` at the last delivery; grant is 0 before that */
-	uint64_t since_ms;          /* when its request began to wait */
+	uint64_t since_ms;          /* when its request began to wait, or this process resumed it */
 	uint64_t until_ms;          /* when the lease ends, once `request` is NULL */
 	bool stay;                  /* on release, reserve the reader for this client until its lease ends */
+	bool busy;                  /* the last answer had records */
 	/* Copies of the client's identity and the log's name, to check rights after the request has ended. */
 	struct auth_principal principal;
 	char principal_name[AUTH_NAME_SIZE], log[SERVICE_LOG_NAME_SIZE];
@@ -110,6 +112,7 @@ static void deliver(struct http_consumer *consumer, const struct service_log *lo
 	consumer->grant = hold->grant;
 	consumer->offset = hold->offset;
 	consumer->stay = true;
+	consumer->busy = ready;
 	service_hold_busy(consumer->http->service, hold, ready);
 	http_receipt_encode(&(struct http_receipt){hold->reader, hold->token, hold->grant, request->end}, receipt);
 	const size_t size = (size_t)snprintf(headers, sizeof headers,
@@ -181,9 +184,11 @@ static void serve(struct http_consumer *consumer)
 static bool is_over(const struct http_consumer *consumer)
 {
 	const struct service_hold *hold = &consumer->hold;
-	return consumer->grant == 0 || consumer->grant != hold->grant || consumer->offset != hold->offset ||
-	       hold->status != 0 || consumer->http->stopping || uv_now(consumer->http->loop) >= consumer->until_ms ||
-	       auth_authorize(consumer->http->auth, &consumer->principal, AUTH_CONSUME, consumer->log) != 0;
+	const uint64_t now_ms = uv_now(consumer->http->loop);
+	const bool resuming = hold->grant == 0 && now_ms < consumer->since_ms + RESUME_MS;
+	const bool holds = consumer->grant == hold->grant && consumer->offset == hold->offset;
+	return consumer->grant == 0 || !(holds || resuming) || hold->status != 0 || now_ms >= consumer->until_ms ||
+	       http_lease_is_revoked(consumer->http, &consumer->principal, consumer->log);
 }
 
 static void advance(void *arg)
@@ -210,6 +215,28 @@ static void supersede(struct http *http, uint64_t token)
 	}
 }
 
+/* Begins a new consumer's hold for the caller. Frees the consumer if that fails. */
+static int start(struct http_consumer *consumer, const struct gate_caller *caller, const char *log)
+{
+	struct http *http = consumer->http;
+	consumer->principal = caller->principal;
+	if (caller->principal.name != NULL) {
+		snprintf(consumer->principal_name, sizeof consumer->principal_name, "%s", caller->principal.name);
+		consumer->principal.name = consumer->principal_name;
+	}
+	snprintf(consumer->log, sizeof consumer->log, "%s", log);
+	consumer->hold.proof = service_token_proof(http->service, consumer->hold.reader, consumer->hold.token);
+	consumer->hold.user = gate_user(caller);
+	gate_worker(caller, 0, &consumer->hold.worker);
+	const int rc = service_hold(http->service, &consumer->hold, changed, consumer);
+	if (rc != 0) {
+		free(consumer);
+		return rc;
+	}
+	CHAIN_JOIN(http->consumers, consumer, next, place);
+	return 0;
+}
+
 static int create(struct http_request *request, uint32_t reader)
 {
 	struct http *http = request->http;
@@ -224,15 +251,9 @@ static int create(struct http_request *request, uint32_t reader)
 	                                   .hold = {.reader = reader, .token = token},
 	                                   .since_ms = uv_now(http->loop),
 	                                   .stay = known};
-	consumer->hold.proof = service_token_proof(http->service, reader, token);
-	consumer->hold.user = gate_user(&request->caller);
-	gate_worker(&request->caller, 0, &consumer->hold.worker);
-	const int rc = service_hold(http->service, &consumer->hold, changed, consumer);
-	if (rc != 0) {
-		free(consumer);
+	const int rc = start(consumer, &request->caller, http_request_log(request));
+	if (rc != 0)
 		return rc;
-	}
-	CHAIN_JOIN(http->consumers, consumer, next, place);
 	request->consumer = consumer;
 	service_watch_log(http->service, &consumer->watch, request->log, advance, consumer);
 	return 0;
@@ -274,13 +295,6 @@ void http_consumer_detach(struct http_request *request)
 	struct http_consumer *consumer = request->consumer;
 	service_unwatch(request->http->service, &consumer->watch);
 	consumer->until_ms = uv_now(request->http->loop) + request->target.lease_ms;
-	consumer->principal = request->caller.principal;
-	if (request->caller.principal.name != NULL) {
-		snprintf(consumer->principal_name, sizeof consumer->principal_name, "%s",
-		         request->caller.principal.name);
-		consumer->principal.name = consumer->principal_name;
-	}
-	snprintf(consumer->log, sizeof consumer->log, "%s", http_request_log(request));
 	consumer->request = NULL;
 	request->consumer = NULL;
 	advance(consumer);
@@ -292,4 +306,41 @@ void http_consumer_look(struct http *http)
 		next = consumer->next;
 		advance(consumer);
 	}
+}
+
+/* ---- Reloads ---- */
+
+void http_consumer_leave(struct http *http, struct buffer *leases)
+{
+	for (struct http_consumer *consumer = http->consumers, *next; consumer != NULL; consumer = next) {
+		const struct service_hold *hold = &consumer->hold;
+		const struct http_lease lease = {
+			.kind = consumer->busy ? HTTP_LEASE_READER : HTTP_LEASE_IDLE_READER,
+			.receipt = {hold->reader, hold->token, consumer->grant, consumer->offset},
+			.until_ms = consumer->until_ms,
+			.principal = consumer->principal,
+			.log = consumer->log};
+		next = consumer->next;
+		http_lease_save(leases, &lease);
+		destroy(consumer);
+	}
+}
+
+void http_consumer_resume(struct http *http, const struct http_lease *lease)
+{
+	struct gate_caller caller;
+	struct http_consumer *consumer = malloc(sizeof *consumer);
+	if (consumer == NULL)
+		return;
+	*consumer = (struct http_consumer){.http = http,
+	                                   .hold = {.reader = lease->receipt.reader, .token = lease->receipt.token},
+	                                   .grant = lease->receipt.grant,
+	                                   .offset = lease->receipt.offset,
+	                                   .since_ms = uv_now(http->loop),
+	                                   .until_ms = lease->until_ms,
+	                                   .stay = true,
+	                                   .busy = lease->kind == HTTP_LEASE_READER};
+	gate_init(&caller, "http", http->service, http->auth, &lease->principal, NULL);
+	if (start(consumer, &caller, lease->log) == 0)
+		service_hold_busy(http->service, &consumer->hold, consumer->busy);
 }

@@ -46,10 +46,10 @@ static struct http_request *destroy(struct http_worker *worker, enum service_tak
 
 /* ---- Answering ---- */
 
-/* Answers with 204 or an error, but no job. Does nothing if `request` is NULL. */
+/* Answers with 204 or an error, but no job. Does nothing if `request` is NULL or has its answer. */
 static void answer(struct http_request *request, int status)
 {
-	if (request == NULL)
+	if (request == NULL || request->answered)
 		return;
 	const bool puts_off = request->target.route->step == HTTP_STEP_RELEASE && request->body_size > 0;
 	if (status == 0 || status == -ENODATA)
@@ -163,6 +163,23 @@ static int read_word(const struct http_request *request, struct service_word *wo
 	return rc == 0 ? 1 : rc;
 }
 
+/* Begins a new worker's take for the principal. Frees the worker if that fails. */
+static int start(struct http_worker *worker, const struct auth_principal *principal, const char *log)
+{
+	struct http *http = worker->http;
+	gate_init(&worker->caller, "http", http->service, http->auth, principal, NULL);
+	worker->take.user = gate_user(&worker->caller);
+	gate_worker(&worker->caller, 0, &worker->take.worker);
+	snprintf(worker->log, sizeof worker->log, "%s", log);
+	const int rc = service_take(http->service, &worker->take, changed, worker);
+	if (rc != 0) {
+		free(worker);
+		return rc;
+	}
+	CHAIN_JOIN(http->workers, worker, next, place);
+	return 0;
+}
+
 /* Creates the request's worker, which takes a job or resumes the receipt's job. `word` is its result, or NULL. */
 static int create(struct http_request *request, const struct service_reader *reader, const struct service_word *word)
 {
@@ -193,18 +210,10 @@ static int create(struct http_request *request, const struct service_reader *rea
 	worker->says = word != NULL;
 	if (word != NULL)
 		worker->word = *word;
-	gate_init(&worker->caller, "http", http->service, http->auth, &request->caller.principal, NULL);
-	worker->take.user = gate_user(&worker->caller);
-	gate_worker(&worker->caller, 0, &worker->take.worker);
-	snprintf(worker->log, sizeof worker->log, "%s", http_request_log(request));
-	const int rc = service_take(http->service, &worker->take, changed, worker);
-	if (rc != 0) {
-		free(worker);
-		return rc;
-	}
-	CHAIN_JOIN(http->workers, worker, next, place);
-	request->worker = worker;
-	return 0;
+	const int rc = start(worker, &request->caller.principal, http_request_log(request));
+	if (rc == 0)
+		request->worker = worker;
+	return rc;
 }
 
 void http_worker_run(struct http_request *request)
@@ -243,17 +252,28 @@ void http_worker_detach(struct http_request *request)
 		destroy(worker, SERVICE_TAKE_UNSEEN);
 }
 
+/* Refuses a request with a receipt because the server stops. Its take may already have displaced the one that had the
+ * lease, so it goes on as a lease itself. */
+static void interrupt(struct http_worker *worker)
+{
+	worker->says = false;
+	worker->step = HTTP_STEP_WORKING;
+	answer(worker->request, -ESHUTDOWN);
+}
+
 static void look(struct http_worker *worker)
 {
 	const struct service_take *take = &worker->take;
 	const bool due = uv_now(worker->http->loop) >= worker->until_ms;
 	const bool waits = worker->step == HTTP_STEP_TAKE && take->state == SERVICE_TAKE_WAITING;
 	const bool leased = worker->request == NULL && take->state == SERVICE_TAKE_IN_HAND;
-	if (worker->http->stopping && (worker->request == NULL || take->state == SERVICE_TAKE_WAITING))
-		answer(destroy(worker, waits ? SERVICE_TAKE_UNSEEN : SERVICE_TAKE_STAY), -ESHUTDOWN);
+	if (worker->http->stopping && waits)
+		answer(destroy(worker, SERVICE_TAKE_UNSEEN), -ESHUTDOWN);
+	else if (worker->http->stopping && take->state == SERVICE_TAKE_WAITING)
+		interrupt(worker);
 	else if (waits && due && !take->at_once)
 		answer(destroy(worker, SERVICE_TAKE_UNSEEN), -ENODATA);
-	else if (leased && (due || !gate_has(&worker->caller, AUTH_CONSUME, worker->log)))
+	else if (leased && (due || http_lease_is_revoked(worker->http, &worker->caller.principal, worker->log)))
 		destroy(worker, SERVICE_TAKE_EXPIRED);
 }
 
@@ -263,4 +283,49 @@ void http_worker_look(struct http *http)
 		next = worker->next;
 		look(worker);
 	}
+}
+
+/* ---- Reloads ---- */
+
+/* When the lease ends, or the reader's timeout if that is earlier: the next process would restart the timeout. */
+static uint64_t end_ms(const struct http_worker *worker)
+{
+	struct service_reader reader = {0};
+	service_reader(worker->http->service, worker->take.reader, &reader);
+	const uint64_t timeout_ms = reader.delivery.timeout_ns / 1000000;
+	return worker->until_ms -
+	       (timeout_ms != 0 && timeout_ms < worker->lease_ms ? worker->lease_ms - timeout_ms : 0);
+}
+
+void http_worker_leave(struct http *http, struct buffer *leases)
+{
+	/* The newest comes first, so it wins in the next process if two have the same token. */
+	for (struct http_worker *worker = http->workers, *next; worker != NULL; worker = next) {
+		const struct service_take *take = &worker->take;
+		const struct http_lease lease = {.kind = HTTP_LEASE_JOB,
+		                                 .receipt = {take->reader, take->token, take->attempt, take->offset},
+		                                 .until_ms = end_ms(worker),
+		                                 .principal = worker->caller.principal,
+		                                 .log = worker->log};
+		next = worker->next;
+		if (take->state != SERVICE_TAKE_CONFIRMING)
+			http_lease_save(leases, &lease);
+		destroy(worker, SERVICE_TAKE_STAY);
+	}
+}
+
+void http_worker_resume(struct http *http, const struct http_lease *lease)
+{
+	const struct http_receipt *receipt = &lease->receipt;
+	struct http_worker *worker = malloc(sizeof *worker);
+	if (worker == NULL)
+		return;
+	*worker = (struct http_worker){.http = http, .step = HTTP_STEP_WORKING, .until_ms = lease->until_ms};
+	worker->take = (struct service_take){.reader = receipt->reader,
+	                                     .token = receipt->token,
+	                                     .offset = receipt->offset,
+	                                     .attempt = (uint32_t)receipt->grant,
+	                                     .inherited = true};
+	worker->take.proof = service_token_proof(http->service, receipt->reader, receipt->token);
+	start(worker, &lease->principal, lease->log);
 }
