@@ -9,7 +9,7 @@
 #include <string.h>
 
 #define SILENCE_MS 1500u /* leave a server after this silence: it pings every second, and the lease is short */
-#define ACCEPTED_MS 500u /* a call that has lasted this long must have passed authentication */
+#define ACCEPTED_MS 500u /* a call that has lasted this long is repeated without a growing pause */
 #define IDLE_MS 5000u    /* a Work call that has had no takes for this long is closed; sooner if there are many */
 #define CLOSE_MS 1000u
 
@@ -79,8 +79,6 @@ static void ended(struct exchange *exchange)
 	if (too_old || error == -EIO) {
 		if (++queue->refusals >= client->roster.count)
 			fail(queue, error, too_old);
-	} else if (error == -EACCES && accepted) {
-		return; /* the token may have expired: retry, since the file may have a new one */
 	} else if (error != 0 && !outcome->broken && !task_may_pass(error)) {
 		fail(queue, error, true);
 	}

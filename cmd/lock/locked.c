@@ -2,6 +2,7 @@
 
 #include "base/clock/clock.h"
 #include "base/error/error.h"
+#include "client/client.h"
 #include "cmd/lock/guard.h"
 #include "cmd/lock/once.h"
 #include "cmd/options/init.h"
@@ -34,6 +35,7 @@ struct run {
 	const struct locked_options *options;
 	struct remote remote;
 	struct service_lock lock;
+	struct clog_error denial; /* why the lock has ended with -EACCES */
 	struct guard guard;
 	struct guard_order order; /* the last deadlines that the guard was given */
 	uint64_t lease_ns;        /* the longest remaining lease that was seen */
@@ -55,10 +57,13 @@ static void turn(struct run *run)
 
 /* ---- The lock ---- */
 
-/* These three callbacks only make turn() return. Its callers then check the lock, the time and the guard. */
+/* These three callbacks make turn() return. Its callers then check the lock, the time and the guard. */
 static void on_lock(struct service_lock *lock, void *arg)
 {
-	uv_stop(&((struct run *)arg)->remote.loop);
+	struct run *const run = arg;
+	if (lock->state == SERVICE_LOCK_OVER && lock->status == -EACCES)
+		clog_error_set(&run->denial, -EACCES, "permission denied: %s", client_sentence(run->remote.clients[0]));
+	uv_stop(&run->remote.loop);
 }
 
 static void on_tick(uv_timer_t *timer)
@@ -125,20 +130,23 @@ static int explain_refusal(struct run *run, int rc, struct clog_error *err)
 		                       "raise', which rules out a downgrade",
 		               SERVICE_LOCKS_LEVEL);
 	else if (rc == -EACCES)
-		clog_error_set(err, rc,
-		               NOT_RUN ": permission denied: locking a key needs the right 'produce' or 'consume'");
+		clog_error_set(err, rc, NOT_RUN ": %s (locking a key needs the right 'produce' or 'consume')",
+		               run->denial.text);
 	else
 		remote_fail(&run->remote, rc, NOT_RUN ", because clog cannot lock the key", err);
 	return LOCKED_NOT_RUN;
 }
 
-static const char *cause_of_loss(const struct service_lock *lock)
+static const char *cause_of_loss(const struct run *run)
 {
+	const struct service_lock *const lock = &run->lock;
 	switch (lock->state == SERVICE_LOCK_OVER ? lock->status : -ENOLCK) {
 	case -ENOLCK:
 		return "its lease was not renewed in time";
 	case -ECANCELED:
 		return "an administrator broke it";
+	case -EACCES:
+		return run->denial.text;
 	default:
 		return remote_meaning(lock->status);
 	}
@@ -208,7 +216,7 @@ static void take_report(struct run *run, const struct guard_report *report)
 	struct clog_error line = {0};
 	if (report->event == GUARD_EXPIRED)
 		clog_error_set(&line, 0, "lost the lock '%s': %s; ending the command", run->options->key,
-		               cause_of_loss(&run->lock));
+		               cause_of_loss(run));
 	else if (report->event == GUARD_SURVIVOR)
 		explain_survivor(run, report->value, &line);
 	else if (report->event == GUARD_DENIED && report->value == 0)
@@ -303,7 +311,7 @@ static bool prepare_order(struct run *run, struct clog_error *err)
 	update_deadlines(run);
 	if (clock_ns(CLOCK_BOOTTIME) < run->order.term_ns)
 		return true;
-	clog_error_set(err, -ENOLCK, NOT_RUN ", because the lock was lost: %s", cause_of_loss(&run->lock));
+	clog_error_set(err, -ENOLCK, NOT_RUN ", because the lock was lost: %s", cause_of_loss(run));
 	return false;
 }
 

@@ -116,13 +116,6 @@ bool gate_has(const struct gate_caller *caller, unsigned action, const char *log
 	return authorize(caller, action, log) == 0;
 }
 
-bool gate_keeps_lease(const struct gate_caller *caller, const char *log)
-{
-	struct auth_principal renewed = caller->principal;
-	renewed.until_s = 0;
-	return auth_authorize(caller->policy, &renewed, AUTH_CONSUME, log) == 0;
-}
-
 bool gate_is_undecided(const struct gate_caller *caller, const char *log)
 {
 	return authorize(caller, GATE_ANY, log) == -EAGAIN;

@@ -50,9 +50,6 @@ int gate_check(struct gate_caller *caller, unsigned action, const char *log);
 /* Returns those of the cluster-wide `parts` (enum service_withheld) that the caller may not see. Emits no event. For
  * LOGS and READERS it may have to go through every log on which the caller has the right. */
 unsigned gate_withheld(const struct gate_caller *caller, unsigned parts);
-/* Whether a consumer keeps its job or reader between two requests. It loses them with its right, or if its token is
- * revoked, but not if that only expires: the next request may bring a renewed one, and the lease gives no access. */
-bool gate_keeps_lease(const struct gate_caller *caller, const char *log);
 /* Whether this member cannot tell yet if the caller has a right on that log. gate_has is false then. */
 bool gate_is_undecided(const struct gate_caller *caller, const char *log);
 

@@ -14,6 +14,7 @@ folders = {
     'permissions': 120,
     'plaintext': 120,
     'replacing': 120,
+    'renewed': 240,
     'revoked': 120,
     'web_tokens': 120,
     'withheld': 180,

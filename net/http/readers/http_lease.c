@@ -70,6 +70,8 @@ void http_lease_resume_all(struct http *http, struct buffer *leases)
 
 bool http_lease_is_revoked(const struct http *http, const struct auth_principal *principal, const char *log)
 {
-	const int rc = auth_authorize(http->auth, principal, AUTH_CONSUME, log);
+	struct auth_principal renewed = *principal;
+	renewed.until_s = 0;
+	const int rc = auth_authorize(http->auth, &renewed, AUTH_CONSUME, log);
 	return rc != 0 && rc != -EAGAIN;
 }

@@ -22,8 +22,8 @@ enum http_lease_kind { HTTP_LEASE_JOB = 1, HTTP_LEASE_READER = 2, HTTP_LEASE_IDL
 /* A client's job or reader between two of its requests. The pointers are borrowed. */
 struct http_lease {
 	enum http_lease_kind kind;
-	struct http_receipt
-		receipt;   /* for a job, `grant` is the attempt; for a reader, `offset` is the committed one */
+	/* For a job, `grant` is the attempt. For a reader, `offset` is the committed one. */
+	struct http_receipt receipt;
 	uint64_t until_ms; /* by the loop's clock, which all processes of a machine share */
 	struct auth_principal principal;
 	const char *log;
@@ -33,7 +33,8 @@ struct http_lease {
 void http_lease_save(struct buffer *leases, const struct http_lease *lease);
 /* Resumes the saved leases, and empties the buffer. */
 void http_lease_resume_all(struct http *http, struct buffer *leases);
-/* Whether a lease's owner has lost the right to it. False while a member that has just started cannot tell. */
+/* Whether a lease's owner has lost the right to it. False while a member that has just started cannot tell. A token's
+ * expiry does not count: the next request may bring a renewed one, and the lease itself gives no access. */
 bool http_lease_is_revoked(const struct http *http, const struct auth_principal *principal, const char *log);
 
 /* ---- http_consumer.c ---- */

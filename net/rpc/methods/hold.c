@@ -200,6 +200,7 @@ static void renew(struct call *call, const Clog__V1__HoldRequest *request, const
 	}
 	reply(hold); /* finish any earlier call, which the client has abandoned */
 	call->state = hold;
+	hold->hold.worker = key.worker; /* the client may have a new credential */
 	hold->call = call;
 	hold->connection = call->connection;
 	call->connection->holds = true;
