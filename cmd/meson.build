@@ -36,7 +36,7 @@ clog_commands_lib = static_library('clog_commands', 'commands/append_lines.c', '
   'commands/clog_key_lock.c', 'lock/guard.c', 'lock/locked.c', 'lock/once.c', 'lock/terminal.c', 'tool/descendants.c',
   'commands/clog_group.c', 'commands/topic_text.c', 'tool/topics.c',
   'consume/consume.c', 'consume/dead_letter.c', 'consume/handler.c', 'consume/handler_input.c',
-  'consume/input_file.c', 'consume/input_fs.c', 'consume/job_end.c', 'consume/job_hold.c',
+  'consume/input_file.c', 'consume/input_fs.c', 'consume/input_rewind.c', 'consume/job_end.c', 'consume/job_hold.c',
   'consume/job_take.c', 'consume/jobs.c', 'consume/outcome.c', 'consume/relay.c', 'consume/sidecar.c', link_with: consumer_lib,
   include_directories: root, implicit_include_directories: false,
   dependencies: [options_dep, lifecycle_dep, fs_dep, log_dep, service_dep, auth_dep, channel_dep, error_dep, uv_dep, jansson_dep, record_json_dep,

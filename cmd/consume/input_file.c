@@ -1,6 +1,7 @@
 #include "cmd/consume/input_file.h"
 
 #include "cmd/consume/handler_input.h"
+#include "cmd/consume/input_rewind.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -27,7 +28,7 @@ static bool has_words(const struct input_file *file)
 
 static void set_cached(struct input_file *file, bool cached)
 {
-	const int flags = file->copy >= 0 ? fcntl(file->copy, F_GETFL) : -1;
+	const int flags = file->cacheable && file->copy >= 0 ? fcntl(file->copy, F_GETFL) : -1;
 	file->reads_left = 0;
 	file->cached = cached;
 	if (flags >= 0)
@@ -260,4 +261,30 @@ int input_file_write(struct input_file *file, struct input_opening *opening, con
 		return -ENOSPC;
 	service_shift_add(&opening->shift, service_shift_map(&opening->shift, write->offset), write->size);
 	return 0;
+}
+
+bool input_file_wants_rewind(struct input_file *file, const struct input_opening *opening,
+                             const struct fuse_write_in *write, const char *bytes)
+{
+	const char *const word = service_word_names[SERVICE_WORD_WORKING];
+	if (opening != &file->first || file->copy < 0 || write->offset >= file->size ||
+	    opening->shift.size != write->size || write->size < strlen(word) ||
+	    memcmp(bytes, word, strlen(word)) != 0 || file->rewinds == INPUT_REWINDS_MAX)
+		return false;
+	file->rewinds++;
+	return true;
+}
+
+int64_t input_file_seek(struct input_file *file, const struct input_opening *opening, const struct fuse_lseek_in *seek)
+{
+	struct service_shift *const shift = &file->first.shift;
+	uint64_t position;
+	if (seek->offset < file->size)
+		return (int64_t)(seek->whence == SEEK_DATA ? seek->offset : file->size);
+	if (seek->offset != INPUT_REWIND_POSITION || opening != &file->first || !find_position(file->copy, &position) ||
+	    position != shift->begin || position != shift->end)
+		return -ENXIO;
+	position -= shift->size;
+	*shift = (struct service_shift){0};
+	return (int64_t)position;
 }

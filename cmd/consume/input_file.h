@@ -38,10 +38,11 @@ struct input_file {
 	struct input_opening first; /* the first open, which is the handler's stdin */
 	bool *caching;              /* shared by all files: whether new ones may be cacheable */
 	bool cacheable;
-	/* Only for a cacheable file. */
+	unsigned rewinds;                 /* that were tried (input_rewind.h) */
 	struct input_file *next, **place; /* in the list of files that have a `copy` */
 	int name;                /* the number of clog's descriptor for the memfd; identifies the file in messages */
 	int copy;                /* a duplicate of the handler's stdin, or -1 */
+	/* Only for a cacheable file. */
 	uint64_t reads_left;     /* reads until stdin switches to the page cache; 0: it has, or never will */
 	unsigned writers;        /* opens for writing, other than stdin */
 	unsigned cached_readers; /* opens that use the page cache, other than stdin */
@@ -72,6 +73,12 @@ ssize_t input_file_read(struct input_file *file, struct input_opening *opening, 
  * reply. Returns 0 or a negative errno. */
 int input_file_write(struct input_file *file, struct input_opening *opening, const struct fuse_write_in *write,
                      char *bytes);
+
+/* Whether to try input_rewind for the write that was just served, with the `bytes` that it has left. Counts the try. */
+bool input_file_wants_rewind(struct input_file *file, const struct input_opening *opening,
+                             const struct fuse_write_in *write, const char *bytes);
+/* Serves SEEK_DATA and SEEK_HOLE, and so the seek of input_rewind. Returns the new position, or -ENXIO. */
+int64_t input_file_seek(struct input_file *file, const struct input_opening *opening, const struct fuse_lseek_in *seek);
 
 /* Passes a change of the file's mtime on to the memfd, where it means `working`. */
 void input_file_touch(const struct input_file *file);

@@ -3,12 +3,14 @@
 
 #include "base/chain/chain.h"
 #include "cmd/consume/input_file.h"
+#include "cmd/consume/input_rewind.h"
 
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/fuse.h>
 #include <poll.h>
 #include <sched.h>
+#include <signal.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/mount.h>
@@ -21,12 +23,19 @@
 #define TRANSFER_SIZE_MAX (128u << 10) /* the most bytes in one read or write: FUSE's default of 32 pages */
 #define ALLOW_MMAP (1u << (36 - 32))   /* FUSE_DIRECT_IO_ALLOW_MMAP in flags2, which older headers lack */
 #define TRUSTED_S 3600u                /* how long the kernel may cache attributes */
+#define NOFLUSH_MINOR 35u              /* the protocol's version from which the kernel knows FOPEN_NOFLUSH */
+
+/* The sidecar's first message, which carries the root folder. */
+struct greeting {
+	bool as_good; /* its files can do all that a memfd can */
+	bool shares;  /* as in struct input_fs */
+};
 
 /* A message from clog to the sidecar about one file. */
 struct message {
 	enum {
 		MESSAGE_MEMORY, /* carries the memfd; sent before clog creates the file */
-		MESSAGE_STDIN,  /* sent after the creation; carries the file if it may be cached */
+		MESSAGE_STDIN,  /* sent after the creation; carries the file if the sidecar can close it */
 		MESSAGE_END,    /* the file's handler has ended */
 	} kind;
 	int name; /* identifies the file: the number of clog's descriptor for the memfd */
@@ -41,6 +50,7 @@ struct request {
 		struct fuse_getattr_in getattr;
 		struct fuse_setattr_in setattr;
 		struct fuse_read_in read;
+		struct fuse_lseek_in seek;
 		struct fuse_release_in release;
 		struct {
 			struct fuse_write_in head;
@@ -53,6 +63,7 @@ struct request {
 struct server {
 	int device;
 	int socket; /* -1: clog has ended */
+	pid_t clog;
 	bool caching;
 	struct input_file *newest; /* the file being set up, between MESSAGE_MEMORY and MESSAGE_STDIN */
 	struct input_file *copied; /* the list of files for which the server has a duplicate of stdin */
@@ -157,14 +168,42 @@ static void read_record(struct server *server, struct input_file *file)
 	reply(server, (int)MIN(size, 0), bytes, (size_t)size);
 }
 
+static void confirm_write(const struct server *server, int status)
+{
+	const struct fuse_write_out written = {.size = server->request.write.head.size};
+	reply(server, status, &written, sizeof written);
+}
+
+/* In the child that rewinds. With the device open, it could wait for ever for a sidecar that has died. */
+static void release_writer(void *arg)
+{
+	const struct server *server = arg;
+	confirm_write(server, 0);
+	close(server->device);
+}
+
+static void seek(const struct server *server, struct input_file *file)
+{
+	const int64_t position = input_file_seek(file, address(server->request.seek.fh), &server->request.seek);
+	reply(server, (int)MIN(position, 0), &(struct fuse_lseek_out){(uint64_t)position},
+	      sizeof(struct fuse_lseek_out));
+}
+
 static void write_word(struct server *server, struct input_file *file)
 {
 	const struct fuse_write_in *write = &server->request.write.head;
-	const struct fuse_write_out written = {.size = write->size};
 	const bool was_cacheable = input_file_size_is_cacheable(file);
 	const int rc = input_file_write(file, address(write->fh), write, server->request.write.bytes);
 	expire_size(server, file, was_cacheable);
-	reply(server, rc, &written, sizeof written);
+	const bool rewinds = rc == 0 &&
+	                     input_file_wants_rewind(file, address(write->fh), write, server->request.write.bytes);
+	const pid_t child = rewinds ? fork() : -1;
+	if (child == 0) {
+		input_rewind(server->clog, (pid_t)server->request.head.pid, file->copy, release_writer, server);
+		_exit(0);
+	}
+	if (child < 0)
+		confirm_write(server, rc);
 }
 
 /* Destroys a file at its first FUSE_FORGET: the kernel looks each file up only once, when it is created. */
@@ -214,6 +253,9 @@ static void serve(struct server *server)
 	case FUSE_WRITE:
 		write_word(server, address(node));
 		break;
+	case FUSE_LSEEK:
+		seek(server, address(node));
+		break;
 	case FUSE_RELEASE:
 		input_file_close(address(node), address(server->request.release.fh));
 		reply(server, 0, NULL, 0);
@@ -256,7 +298,7 @@ static void take_message(struct server *server)
 		drop_copies(server, message.name);
 	} else if (message.kind == MESSAGE_MEMORY && fd >= 0) {
 		server->newest = input_file_create(fd, message.size, &server->caching);
-	} else if (fd >= 0 && file != NULL && file->cacheable) {
+	} else if (fd >= 0 && file != NULL) {
 		file->copy = fd;
 		file->name = message.name;
 		CHAIN_JOIN(server->copied, file, next, place);
@@ -335,6 +377,8 @@ static void run(int socket)
 	const struct fuse_init_in *offer = &server.request.init;
 	bool as_good;
 	server.socket = socket;
+	server.clog = getppid();
+	signal(SIGCHLD, SIG_IGN);
 	const int root = mount_nowhere(&server, &as_good);
 	if (root < 0 || !receive(&server))
 		return;
@@ -347,7 +391,8 @@ static void run(int socket)
 	as_good &= choice.flags2 != 0;
 	server.caching = as_good; /* otherwise only handlers that read after a reply use it */
 	reply(&server, 0, &choice, sizeof choice);
-	sidecar_send(socket, &as_good, sizeof as_good, root);
+	const struct greeting greeting = {.as_good = as_good, .shares = offer->minor >= NOFLUSH_MINOR};
+	sidecar_send(socket, &greeting, sizeof greeting, root);
 	close(root);
 	while (receive(&server))
 		serve(&server);
@@ -357,10 +402,12 @@ static void run(int socket)
 
 void input_fs_start(struct input_fs *fs)
 {
+	struct greeting greeting = {0};
 	*fs = (struct input_fs){.root = -1};
 	if (sidecar_start(&fs->sidecar, "exec-stdin", run, false) == 0)
-		sidecar_receive(fs->sidecar.socket, &fs->used, sizeof fs->used, &fs->root, true);
-	fs->caches = fs->used;
+		sidecar_receive(fs->sidecar.socket, &greeting, sizeof greeting, &fs->root, true);
+	fs->used = greeting.as_good;
+	fs->shares = greeting.shares;
 	/* The fstat is needed: until then the kernel takes the folder for root's, whom a user namespace does not
 	 * map. */
 	if (fs->root < 0 || fstat(fs->root, &(struct stat){0}) != 0)
@@ -407,7 +454,7 @@ int input_fs_open(struct input_fs *fs, int memory, uint64_t size)
 	if (rc < 0)
 		input_fs_stop(fs); /* or the next file would get the memfd that is left in the socket */
 	else
-		tell(fs, (struct message){MESSAGE_STDIN, memory, size}, fs->caches ? rc : -1);
+		tell(fs, (struct message){MESSAGE_STDIN, memory, size}, fs->shares ? rc : -1);
 	return rc;
 }
 

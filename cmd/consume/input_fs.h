@@ -24,7 +24,7 @@ struct input_fs {
 	struct sidecar sidecar; /* not running if the file system is unavailable */
 	int root;
 	bool used;
-	bool caches; /* send the sidecar a duplicate of stdin. Before Linux 5.16, closing that would deadlock it */
+	bool shares; /* send the sidecar a duplicate of stdin. Before Linux 5.16, closing that would deadlock it */
 };
 
 /* Start and stop the sidecar. Start it before clog starts a thread. If that fails, input_fs_open returns an error. */

@@ -9,7 +9,7 @@
  * 1. Two handlers write 8 bytes, and read their whole input, whose first line has 96. After that line, tell() is 104.
  * 2. One seeks to that result, and wants byte 96. The other seeks to 104 because it wants byte 104.
  * 3. Both make the same system calls, so they get the same bytes and the same verdict. One of them has wrong input.
- * Only a write that left the position alone would tell them apart, and FUSE has none. A touch does leave it alone. */
+ * Both are right only if the position has not moved: after a touch, or where cmd/consume/input_rewind.h applies. */
 #ifndef CLOG_SERVICE_READERS_SHIFT_H
 #define CLOG_SERVICE_READERS_SHIFT_H
 

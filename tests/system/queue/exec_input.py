@@ -169,6 +169,7 @@ class Input(ExecTest):
         stdin = r"\d+<(//|/#\d+|/record)>\(deleted\)"  # closing it sends no request that anybody waits for
         self.assertEqual(files.breaches([
             r"poll\(", r"close\(", r"fcntl\(\w+, 0x[34],", r"fchmod\(\d+</memfd:",
+            r"clone\((?!.*CLONE_VFORK)",  # a child waits for a shell in the sidecar's place
             rf"(openat|read)\(.*</proc/{files.pid}/fdinfo/\d+>"]), [])
         self.assertEqual(leases.breaches([
             r"openat\(\d+</>, \"\.\", .*O_TMPFILE",  # the sidecar answers, which waits for nobody

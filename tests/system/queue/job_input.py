@@ -9,7 +9,8 @@ import sys
 
 import search_path  # noqa: F401
 import input_ways
-from clog_exec import PLAIN, USER, ExecTest, write
+import kernel
+from clog_exec import HAS_INPUT_FS, PLAIN, USER, ExecTest, write
 from member import main, read, soak
 from remote_mount import RemoteMount
 from users import outcome
@@ -170,6 +171,24 @@ class Exec(ExecTest):
         for steps in "write read pread", "write peek read", "write counted":
             self.queue(RECORD)
             self.work(f"{HANDLER} {steps}", "--attempts=1", status=1)
+            self.assertEqual((self.lag(), ADVICE in self.said), (1, True), self.said)
+
+    def test_a_shells_word_leaves_the_position_alone(self):
+        """Without a FUSE file at first, a run that read the word is repeated on one."""
+        word = "echo working >&0; "
+        commands = [f"{word}{HANDLER} {steps}" for steps in ("told", "counted", "read pread", "peek read", "map")]
+        commands += [f"{100 * word}{HANDLER} told", f"bash -c 'set -m; ({word}); {HANDLER} counted' && true",
+                     f"read a; {word}[ $(wc -c) = {len(RECORD) - 2} ] && echo right"]
+        for command in commands if HAS_INPUT_FS else commands[:1]:
+            self.queue(RECORD, RECORD)
+            printed = self.work(command, "--attempts=1", status=int(kernel.RELEASE < (5, 16)))
+            self.assertEqual(printed.count(b"right"), 2 if kernel.RELEASE >= (5, 16) else 1, command)
+
+    def test_the_position_stays_moved_beside_another_process_and_after_100_words(self):
+        word = "echo working >&0; "
+        for before in f"tail -f /dev/null & {word}kill $!; ", f"tail -f /dev/null & ({word}); kill $!; ", 101 * word:
+            self.queue(RECORD)
+            self.work(f"{before}{HANDLER} counted", "--attempts=1", status=1)
             self.assertEqual((self.lag(), ADVICE in self.said), (1, True), self.said)
 
     def test_a_word_in_a_plain_stdin_is_found_whatever_the_record(self):
