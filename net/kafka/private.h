@@ -272,6 +272,8 @@ const char *request_reason(struct request *request);
 /* Brings the logs up to date (service/refresh.h), and calls then(request), now or later. request->confirmed says
  * whether a leader confirmed that they are current. */
 void request_confirm(struct request *request, request_cb then);
+/* Closes the connection if its token has ended while the request waited, so that the client logs in again. */
+void request_check_token(struct request *request);
 
 /* ---- apis.c ---- */
 

@@ -9,6 +9,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#define TOKEN_ENDED "the client's token has expired or was revoked"
+
 #define HEADER(F, A, m)                                                                                                \
 	F(m, INT16, key, 0)                                                                                            \
 	F(m, INT16, version, 0)                                                                                        \
@@ -145,7 +147,7 @@ static const char *decode(struct request *request, char text[SERVICE_REASON_SIZE
 		                        : "the client is not authenticated: a client certificate or SASL is required";
 	/* Closing makes the client reconnect and log in again, possibly with a newer token. */
 	if (!api->open && gate_token_has_ended(&request->connection->caller))
-		return "the client's token has expired or was revoked";
+		return TOKEN_ENDED;
 	request->asked = request_allocate(request, api->request != NULL ? api->request->size : 0);
 	const int rc = request->failed ? -ENOMEM : api->request != NULL ? decode_body(request, &input) : 0;
 	request->answer = request_allocate(request, api->response->size);
@@ -319,10 +321,17 @@ const char *request_reason(struct request *request)
 	return request_copy(request, reason != NULL ? reason : strerror(-status));
 }
 
+void request_check_token(struct request *request)
+{
+	if (request->connection->state != CONNECTION_CLOSED && gate_token_has_ended(&request->connection->caller))
+		conn_close(request->connection, OBSERVE_UNTRUSTED, TOKEN_ENDED);
+}
+
 static void on_refreshed(void *arg)
 {
 	struct request *request = arg;
 	request->confirmed = request->refresh.freshness == SERVICE_CONFIRMED;
+	request_check_token(request); /* or lists of topics and offsets would look empty */
 	resume(request);
 }
 

@@ -50,10 +50,8 @@ int16_t topic_check(struct request *request, unsigned action, const char *topic)
 	if (service_topic_flaw(topic) != NULL)
 		return KAFKA_INVALID_TOPIC;
 	const int rc = gate_check(&request->connection->caller, action, topic);
-	/* The token ended while the request waited. Closing makes the client log in again, as in request.c. */
-	if (rc != 0 && request->connection->state != CONNECTION_CLOSED &&
-	    gate_token_has_ended(&request->connection->caller))
-		conn_close(request->connection, OBSERVE_UNTRUSTED, "the client's token has expired or was revoked");
+	if (rc != 0)
+		request_check_token(request);
 	return codes_of(rc);
 }
 

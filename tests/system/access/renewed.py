@@ -4,6 +4,9 @@ ends, and its message names the credential."""
 import ctypes
 import errno
 import os
+import re
+import signal
+import ssl
 import time
 
 import confluent_kafka
@@ -15,6 +18,8 @@ import member
 from clog_logs import Options, Record
 from cluster import clog
 from http_client import Door, client_context
+from kafka_raw import Raw
+from kafka_tables import send
 from locker import EX, NB, Locker
 from long_calls import CredentialsTest, LongCalls
 from member import read, sanitized
@@ -204,6 +209,31 @@ class Expiring(Ending):
             until(lambda: consumer.poll(0.1) is None and token in given, what="it has the new token")
             self.set_clock(2)
         self.assertEqual(assigned, [True])
+
+
+class Waiting(CredentialsTest):
+    count, leaps, election_ms = 2, True, 10000
+
+    def add_member(self, number, *more):
+        return super().add_member(number, "--kafka", f"{self.net}.{number}:9092", *more)
+
+    def test_kafka_lists_nothing_as_gone_when_the_token_expires_during_a_request(self):
+        raw = Raw(f"{self.net}.1", ssl.create_default_context(cafile=self.own + "/ca.pem"))
+        self.addCleanup(raw.close)
+        self.assertEqual(raw.log_in("PLAIN", "\0a\0" + self.web_token("a", 1))[0], 0)
+
+        def requests():
+            return re.search(rb"^clog_kafka_requests_total.*", read(self.member.path("status/metrics")), re.M)[0]
+        before = requests()
+        self.members[1].process.send_signal(signal.SIGSTOP)
+        answer = send(raw, "Metadata", topics=None)
+        until(lambda: requests() != before, what="the request waits for a majority")
+        self.set_clock(2)
+        self.members[1].process.send_signal(signal.SIGCONT)
+        if raw.input.peek(1):  # the wait has timed out before the expiry
+            self.assertIn("mail", [topic["name"] for topic in answer()["topics"]])
+        else:
+            self.assert_told(self.member, "the client's token has expired")
 
 
 if __name__ == "__main__":

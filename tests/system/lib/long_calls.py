@@ -27,7 +27,7 @@ class CredentialsTest(ServedTest):
     leaps = False  # the test moves the members' wall clock
 
     def add_member(self, number, *more):
-        if self.leaps:
+        if self.leaps and number == 1:
             os.mkdir(self.folder("keys"))
             self.key = jwt.Key(self.folder("a.key"), self.folder("keys/a.pem"))
             more += ("--jwt-keys", self.folder("keys"))
