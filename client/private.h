@@ -98,6 +98,7 @@ struct exchange {
 	uint64_t begun_ms;
 	struct framing input, output;
 	bool sent_all; /* of one that sends */
+	bool is_owed;  /* set by its owner: the end of this stream would leave an outcome unknown */
 	bool closed; /* the end is to be told */
 	struct outcome outcome;
 	struct denial denial;

@@ -268,7 +268,7 @@ void server_soon(struct server *server)
 static bool owes(const struct server *server)
 {
 	for (const struct exchange *exchange = server->exchanges; exchange != NULL; exchange = exchange->next)
-		if (exchange->kind->message == NULL)
+		if (exchange->kind->message == NULL || exchange->is_owed)
 			return true;
 	return false;
 }

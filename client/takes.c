@@ -179,8 +179,10 @@ void takes_tick(struct client *client, uint64_t now_ms)
 {
 	for (struct queue *queue = client->takes.queues, *next; queue != NULL; queue = next) {
 		bool confirming = false;
+		queue->exchange.is_owed = false;
 		for (struct job *job = queue->jobs; job != NULL; job = job->next) {
 			confirming |= job->confirming;
+			queue->exchange.is_owed |= job->sent;
 			if (now_ms < job->deadline_ms)
 				continue;
 			job->doom = job->sent ? -ETIMEDOUT : -EHOSTUNREACH;

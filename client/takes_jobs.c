@@ -94,7 +94,8 @@ void takes_jobs_say(struct job *job, Log__V1__WorkRequest__ActionCase action)
 	Log__V1__WorkRequest request = LOG__V1__WORK_REQUEST__INIT;
 	Log__V1__Receipt receipt = LOG__V1__RECEIPT__INIT;
 	unsigned char body[FRAMING_HEAD_SIZE + 128 + SERVICE_FAILURE_SIZE + CLIENT_LOG_SIZE];
-	if (queue->exchange.server == NULL)
+	/* An answer waits for the next connection, if this one is about to be replaced. */
+	if (queue->exchange.server == NULL || (job->confirming && queue->exchange.server->renew_ms != 0))
 		return;
 	if (!queue->named) {
 		request.log = queue->log.name;

@@ -62,7 +62,11 @@ void allow_again(struct connection *connection, uint64_t now_ms)
 	connection->allowed_ms = now_ms;
 	for (struct call *call = connection->calls, *next; call != NULL; call = next) {
 		next = call->next;
-		if (!call->done && call->method != NULL && call->method->lasts)
+		const struct method *const method = call->method;
+		if (call->done || method == NULL || !method->lasts)
+			continue;
+		if (method->denied == NULL ||
+		    gate_has(&call->caller, action_of(call), judged_on(call, call->log.name)) || !method->denied(call))
 			allow_call(call);
 	}
 }

@@ -239,6 +239,9 @@ struct method {
 	void (*more)(struct call *call);
 	/* The member is stopping. NULL: the call will soon be done anyway. */
 	void (*drain)(struct call *call);
+	/* Its client has lost the right to a call that lasts. True: the method first reports what it has already begun,
+	 * and then calls allow_call. NULL or false: the call ends now. */
+	bool (*denied)(struct call *call);
 	/* The call is done: it waits for nothing any more. What the service still owes it comes later. NULL: it never waits.
 	 * call->state is NULL if the call was refused before it began. */
 	void (*stop)(struct call *call);

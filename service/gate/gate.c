@@ -167,10 +167,9 @@ int gate_check(struct gate_caller *caller, unsigned action, const char *log)
 		              "authentication required: present a token or a client certificate");
 	if (is_over(principal))
 		return refuse(caller, -EKEYREJECTED, "the token has expired");
+	const size_t size = strlen(auth_refusal_on(caller->policy, principal, name, log, caller->refusal));
 	if (gate_token_has_ended(caller))
-		snprintf(caller->refusal, sizeof caller->refusal, "the token '%s' was revoked", principal->name);
-	else
-		auth_refusal_on(caller->policy, principal, name, log, caller->refusal);
+		snprintf(caller->refusal + size, sizeof caller->refusal - size, ", because it was revoked");
 	return -EACCES;
 }
 

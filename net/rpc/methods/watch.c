@@ -265,6 +265,8 @@ static void tell(struct call *call)
 	service_state(call->rpc->service, &state);
 	if (!(told.withheld & SERVICE_WITHHELD_DEFAULT_LOG))
 		service_log(call->rpc->service, SERVICE_DEFAULT_LOG, &log);
+	else if (gate_is_undecided(&call->caller, RPC_LOG)) /* no denial: its followers go on at another member */
+		told.withheld &= watch->withheld | ~(unsigned)SERVICE_WITHHELD_DEFAULT_LOG;
 	if (watch->takes_denials && watch->withheld != told.withheld)
 		watch->changes.begun = false; /* the log may have been removed while it was hidden */
 	const bool new_members = watch->members != call->rpc->members.version || watch->withheld != told.withheld;
@@ -292,7 +294,7 @@ static void tell(struct call *call)
 	watch->members = call->rpc->members.version;
 	watch->told_ms = rpc_now(call->rpc);
 	/* To a caller whose token has ended, all logs would look removed. Check last: it can expire at any moment. */
-	if (allow_call(call))
+	if ((told.changes == NULL && gate_is_undecided(&call->caller, NULL)) || allow_call(call))
 		send_state(call, &told);
 }
 

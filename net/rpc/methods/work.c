@@ -219,6 +219,18 @@ static void drain(struct call *call)
 	work_jobs_conclude(call);
 }
 
+/* An `ok` that is cut off has an unknown outcome, even if the client goes on with a renewed token. So the call may
+ * drain until its right is checked once more. */
+static bool denied(struct call *call)
+{
+	struct work *work = call->state;
+	if (work->denied)
+		return false;
+	work->denied = true;
+	drain(call);
+	return true;
+}
+
 static void stop(struct call *call)
 {
 	struct work *work = call->state;
@@ -245,4 +257,5 @@ const struct method work_queue = {.path = "/log.v1.Log/Work",
                                   .ended = ended,
                                   .more = more,
                                   .drain = drain,
+                                  .denied = denied,
                                   .stop = stop};

@@ -41,6 +41,7 @@ struct work {
 	uint64_t token;  /* the last token that this call generated for a take */
 	uint64_t led_ms; /* when the member last had a leader */
 	bool refusals, encoded, relays, draining;
+	bool denied; /* it drains because the client has lost its right, so it sends no more records */
 	bool slow; /* the client's connection is slow */
 	bool hung; /* the client's machine received a ping, but the client process does not answer */
 };
@@ -61,7 +62,7 @@ bool work_jobs_is_pending(const struct job *job);
 void work_jobs_refuse(struct call *call, const struct service_take *take);
 /* Sends unsent records for as long as the call has output space. */
 void work_jobs_send(struct call *call);
-/* If the client has closed its side or the member is stopping, finishes the call once no job has a pending action. */
+/* If the client has closed its side or the call drains, finishes the call once no job has a pending action. */
 void work_jobs_conclude(struct call *call);
 
 #endif

@@ -133,7 +133,7 @@ static void take_again(struct job *job)
 void work_jobs_send(struct call *call)
 {
 	struct work *work = call->state;
-	while (!call->done && work->unsent != NULL && call_room(call)) {
+	while (!call->done && !work->denied && work->unsent != NULL && call_room(call)) {
 		const bool waited = work->cursor.waiting;
 		work->cursor.offset = work->unsent->take.offset;
 		const bool revoked = work->unsent->take.state == SERVICE_TAKE_OVER;
@@ -169,7 +169,7 @@ void work_jobs_conclude(struct call *call)
 			return;
 	if (call->told_ended)
 		call_finish(call, STATUS_OK, NULL);
-	else
+	else if (!work->denied || (!call->done && allow_call(call)))
 		call_fail(call, -ESHUTDOWN);
 }
 

@@ -344,6 +344,44 @@ static void a_silent_worker_keeps_only_the_records_that_were_sent(void **state)
 	assert_string_equal(client->calls[stream].status, "14");
 }
 
+/* Begins a call that confirms an `ok` and waits for a record, and takes its right away. */
+static int32_t deny_worker(struct client *client)
+{
+	struct connection *connection = client->door.rpc.connections;
+	Log__V1__WorkRequest request = LOG__V1__WORK_REQUEST__INIT;
+	Log__V1__Receipt receipt = {
+		.base = PROTOBUF_C_MESSAGE_INIT(&log__v1__receipt__descriptor), .token = 7, .attempt = 1};
+	request.take = 1;
+	request.action_case = LOG__V1__WORK_REQUEST__ACTION_OK;
+	request.ok = &receipt;
+	const int32_t stream = work(client, &request);
+	connection->calls->caller.principal.kind = AUTH_NOBODY;
+	allow_again(connection, connection->allowed_ms + RPC_ALLOW_MS);
+	client_exchange(client);
+	assert_false(client->calls[stream].closed);
+	return stream;
+}
+
+static void a_denied_worker_learns_the_outcome_of_its_ok_but_gets_no_record(void **state)
+{
+	struct client *client = *state;
+	struct door *door = &client->door;
+	door->records[door->count].data = calloc(1, 1);
+	door->records[door->count++].size = 1;
+	int32_t stream = deny_worker(client);
+	door_answer(door);
+	door_answer(door);
+	client_exchange(client);
+	assert_string_equal(client->calls[stream].status, "16");
+	assert_int_equal(door->served, 0);
+	assert_int_equal(door->ends[SERVICE_TAKE_UNSENT], 1);
+	/* If the cluster does not answer, the next check ends the call. */
+	stream = deny_worker(client);
+	allow_again(door->rpc.connections, door->rpc.connections->allowed_ms + RPC_ALLOW_MS);
+	client_exchange(client);
+	assert_string_equal(client->calls[stream].status, "16");
+}
+
 static void a_blocked_call_replaces_a_revoked_record_only_when_it_has_room(void **state)
 {
 	struct client *client = *state;
@@ -417,6 +455,8 @@ int main(void)
 	                                        client_tear_down),
 		cmocka_unit_test_setup_teardown(who_pings_slowly_stays, client_set_up, client_tear_down),
 		cmocka_unit_test_setup_teardown(a_call_has_no_more_takes_than_it_may, client_set_up, client_tear_down),
+		cmocka_unit_test_setup_teardown(a_denied_worker_learns_the_outcome_of_its_ok_but_gets_no_record,
+	                                        client_set_up, client_tear_down),
 		cmocka_unit_test_setup_teardown(a_blocked_call_replaces_a_revoked_record_only_when_it_has_room,
 	                                        client_set_up, client_tear_down),
 		cmocka_unit_test_setup_teardown(a_silent_worker_keeps_only_the_records_that_were_sent, client_set_up,

@@ -97,7 +97,7 @@ class Revoking(Ending):
         self.use_token("old")
         calls = LongCalls(self)
         self.set("token/old")
-        self.assert_all_end(calls, f"(the token 'old' was revoked|was revoked .token file: {self.token_file})")
+        self.assert_all_end(calls, f"(the token 'old' .* revoked|was revoked .token file: {self.token_file})")
         self.use_token("late")
         until(calls.can_read_mount, what="the mount works again")
 
@@ -129,7 +129,7 @@ class Revoking(Ending):
         withheld = [next(stream).withheld for stream in streams]
         self.set("token/old")
         for stream, before in zip(streams, withheld):
-            with self.assertRaisesRegex(grpc.RpcError, "the token 'old' was revoked"):
+            with self.assertRaisesRegex(grpc.RpcError, "the token 'old' .* revoked"):
                 for state in stream:
                     self.assertEqual((list(state.changes.vacated), state.withheld), ([], before))
 
