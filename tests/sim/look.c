@@ -240,13 +240,14 @@ bool look_sealed(const struct cluster *cluster)
 bool look_holder(const struct cluster *cluster, uint32_t reader, uint64_t *token, uint32_t *pid)
 {
 	struct service_holder holder;
-	if (!lease_holder(cluster, reader, &holder) || holder.member == 0)
+	const struct readers_row *applied = readers_row(&cluster->logs.served.readers, reader);
+	if (!lease_holder(cluster, reader, &holder) || holder.member == 0 || applied->holder == READERS_GROUP)
 		return false;
 	/* A stranded member has not applied the grant of its own process. */
 	const bool is_own = hold_describe(cluster, reader, &(struct service_holder){0});
-	*token = (is_own ? stranded_row(cluster, reader) : readers_row(&cluster->logs.served.readers, reader))->holder;
+	*token = (is_own ? stranded_row(cluster, reader) : applied)->holder;
 	*pid = holder.worker.pid;
-	return *token != READERS_GROUP;
+	return true;
 }
 
 void look_fail(struct cluster *cluster)
