@@ -155,6 +155,16 @@ void groups_rosters_seal(struct cluster *cluster)
 	rosters->grown = 0;
 }
 
+/* Whether the log has damage that ends only with the deletion of its segment. */
+static bool awaits_deletion(const struct cluster *cluster)
+{
+	const uint64_t entry = cluster->storage.reclaim.given_up;
+	struct log_tail base;
+	log_base(cluster->log, &base);
+	return base.entry < entry && (mend_knows(cluster, entry) || log_base_lost(cluster->log)) &&
+	       !MUTANT(ROSTER_KEEPS_DAMAGE);
+}
+
 uint64_t groups_rosters_kept(struct cluster *cluster)
 {
 	struct groups_rosters *rosters = &cluster->logs.rosters;
@@ -167,7 +177,7 @@ uint64_t groups_rosters_kept(struct cluster *cluster)
 		rosters->next_kept = needed;
 		rosters->next_applied = rosters->changed;
 	}
-	if (rosters->kept >= applied || disk_lacks_room(cluster))
+	if (rosters->kept >= applied || disk_lacks_room(cluster) || awaits_deletion(cluster))
 		return applied;
 	return rosters->kept;
 }

@@ -1,7 +1,8 @@
 /* Stores the rosters of Kafka's consumer groups (machine/rosters.h) as *notes* in the Raft log. Like the state machine,
  * the table includes uncommitted entries. No snapshot has the rosters, so three rules keep them in the log:
  *
- * - A member deletes no segment with the note of a current roster, unless its disk is full.
+ * - A member deletes no segment with the note of a current roster, unless its disk is full or it has given up
+ *   repairing damage in its log.
  * - A leader rewrites the rosters once their segment is sealed, so they keep at most that one segment alive.
  * - While rosters exist, a leader regularly writes a *mark*: a note without a roster. At startup a member searches
  *   backwards for the last note, and follows the chain from there. */

@@ -36,6 +36,19 @@ static void restart(size_t at)
 	several_lead(&several);
 }
 
+/* Appends until that member begins a new segment. */
+static void fill_segment(size_t at)
+{
+	struct log_stat before, now;
+	several_agree(&several);
+	log_stat(several_cluster(&several, at)->log, &before);
+	do {
+		several_fill(&several, 0, 1, 1000);
+		several_agree(&several);
+		log_stat(several_cluster(&several, at)->log, &now);
+	} while (now.segments == before.segments);
+}
+
 static void a_roster_beyond_a_limit_is_refused_and_the_old_one_goes(void **state)
 {
 	static char names[SERVICE_ROSTERS_MAX][8];
@@ -137,6 +150,31 @@ static void a_rotten_note_costs_only_rosters_and_brings_no_old_one_back(void **s
 	assert_int_equal(store(0, "g", 2), 0);
 }
 
+static void a_roster_keeps_no_damaged_segment_that_the_others_have_deleted(void **state)
+{
+	const struct log_damage *damage;
+	found(3, LOG_SEGMENT_SIZE_MIN);
+	several.options.segment_size = 4 * LOG_SEGMENT_SIZE_MIN;
+	restart(1);
+	struct cluster *follower = several_cluster(&several, 1);
+	/* Its segments are larger, so it gets one with both the damage and the roster. */
+	fill_segment(1);
+	fill_segment(1);
+	several_append(&several, 0, "this will rot");
+	const uint64_t entry = several_cluster(&several, 0)->machine.entry;
+	fill_segment(0);
+	store(0, "g", 2 * LOG_SEGMENT_SIZE_MIN); /* too large to be written again soon */
+	fill_segment(1);
+	assert_int_equal(several_trim(&several, 0, several_end(&several, 0)), 0);
+	several_pass(&several, 1000);
+	many_rot(1, ".store", "this will rot", 0);
+	mend_suspect(follower, entry);
+	several_pass(&several, 5000);
+	assert_int_equal(follower->storage.reclaim.given_up, entry);
+	assert_int_equal(log_damage(follower->log, &damage), 0);
+	assert_int_equal(size_at(1, "g"), 2 * LOG_SEGMENT_SIZE_MIN);
+}
+
 /* Such a leader writes what an older version does: a plain barrier. */
 static void a_leader_without_the_rosters_ends_them_for_all(void **state)
 {
@@ -180,6 +218,7 @@ int main(void)
 		several_test(a_member_that_installs_a_base_gets_the_rosters),
 		several_test(a_follower_keeps_the_segment_of_a_roster_until_the_leader_writes_it_again),
 		several_test(a_rotten_note_costs_only_rosters_and_brings_no_old_one_back),
+		several_test(a_roster_keeps_no_damaged_segment_that_the_others_have_deleted),
 		several_test(a_leader_without_the_rosters_ends_them_for_all),
 		several_test(a_roster_goes_when_its_note_is_cut),
 	};
