@@ -9,8 +9,6 @@ static_assert(RAFT_VERSION_NUMBER == 2201, "the way libraft is driven here is th
 /* Entries on their way to a follower without an answer; the bytes are bounded where they are sent (flow.c). A message of
  * them all must be one that a follower takes (FRAMES_MAX in receive.c). */
 #define INFLIGHT_ENTRIES_MAX 1024u
-/* After this long without an answer to a MESSAGE_INSTALL it is sent again. */
-#define INSTALL_TIMEOUT_MS 10000u
 /* Messages that one step can send: two to each other member, and an answer. */
 #define MESSAGES_MAX (2 * SERVICE_MEMBERS_MAX)
 
@@ -240,7 +238,9 @@ int core_create(struct core **core, const struct core_options *options)
 	raft_seed(&made->raft, options->random);
 	raft_set_election_timeout(&made->raft, options->election_ms);
 	raft_set_heartbeat_timeout(&made->raft, options->heartbeat_ms);
-	raft_set_install_snapshot_timeout(&made->raft, INSTALL_TIMEOUT_MS);
+	/* libraft repeats a lost MESSAGE_INSTALL at the follower's next rejection. But if the base has moved since, it
+	 * ignores all rejections until this timeout. A follower that does not answer gets no repetition. */
+	raft_set_install_snapshot_timeout(&made->raft, options->election_ms);
 	raft_set_max_inflight_entries(&made->raft, INFLIGHT_ENTRIES_MAX);
 	raft_set_pre_vote(&made->raft, true);
 	int rc = make_room_for_messages(&made->raft);

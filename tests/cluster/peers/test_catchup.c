@@ -58,6 +58,22 @@ static void a_base_that_was_lost_on_the_way_comes_again(void **state)
 	several_expect_equal(&several);
 }
 
+static void a_lost_base_is_soon_followed_by_the_newer_one(void **state)
+{
+	leave_behind();
+	const uint64_t lost = base_of(0);
+	several_lose(&several, 0, MESSAGE_INSTALL, 1000);
+	several_isolate(&several, 2, false);
+	several_pass(&several, 500);
+	several_fill(&several, 0, 20, 3000);
+	assert_int_equal(several_trim(&several, 0, 55), 0);
+	several_pass(&several, 200);
+	assert_true(base_of(0) > lost);
+	several.lost_count = 0;
+	several_pass(&several, cluster_timeouts_ms(several_cluster(&several, 0), 2));
+	assert_int_equal(base_of(2), base_of(0));
+}
+
 static void a_new_member_of_a_trimmed_cluster_gets_the_base(void **state)
 {
 	leave_behind();
@@ -345,6 +361,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		several_test(a_follower_below_the_base_gets_it),
 		several_test(a_base_that_was_lost_on_the_way_comes_again),
+		several_test(a_lost_base_is_soon_followed_by_the_newer_one),
 		several_test(a_new_member_of_a_trimmed_cluster_gets_the_base),
 		several_test(a_base_waits_until_the_log_is_at_rest),
 		several_test(who_dies_while_it_gets_the_base_gets_it_again),
