@@ -93,6 +93,8 @@ bool check_is_well(const struct node *node)
 	const char *health = trial_health(node);
 	if (strcmp(health, "clock_far") == 0)
 		return excuses_far_from_most(node);
+	if (strcmp(health, "queue_stopped") == 0)
+		return agenda_at_limit(node->sim);
 	if (strcmp(health, "kafka") == 0)
 		return !has_broker_to_lead(node->sim);
 	return strcmp(health, "ok") == 0 || (strcmp(health, "damaged") == 0 && look_damaged(node->cluster));

@@ -266,6 +266,20 @@ uint32_t agenda_put_off(const struct sim *sim, const struct check_reader *reader
 	return count;
 }
 
+bool agenda_at_limit(const struct sim *sim)
+{
+	uint64_t all = 0, most = 0;
+	for (uint32_t id = 1; id < CHECK_READERS_MAX; id++) {
+		const struct check_reader *reader = &sim->check.readers[id];
+		uint64_t job;
+		const uint64_t live = reader->agenda != NULL ? count_live(sim, reader, UINT64_MAX, &job) : 0;
+		all += live;
+		if (live > most && reader->holder == READERS_WORKERS && reader->paused_us == 0)
+			most = live;
+	}
+	return most > 0 && most + all >= SERVICE_WAITING_MAX;
+}
+
 bool agenda_settled(const struct sim *sim, const char **why)
 {
 	for (uint32_t id = 1; id < CHECK_READERS_MAX; id++) {

@@ -50,6 +50,8 @@ bool agenda_may_be_woken(const struct check_reader *reader, const struct check_j
 bool agenda_is_woken(const struct check_reader *reader, const struct agenda_slip *slip);
 /* Counts a reader's open jobs whose slip has a release or a due time. */
 uint32_t agenda_put_off(const struct sim *sim, const struct check_reader *reader);
+/* Whether a queue has reached its limit on waiting jobs. Without workers it stays there. */
+bool agenda_at_limit(const struct sim *sim);
 /* Whether all agendas are as small as they must become; else *why says what is wrong. */
 bool agenda_settled(const struct sim *sim, const char **why);
 
