@@ -14,6 +14,7 @@ struct record_read {
 	struct service_read *asked;
 	uint64_t deadline_ms; /* while it waits */
 	bool absent;          /* it waits because the record is nowhere here */
+	bool unknown_log;     /* it began before its log was applied, which may turn out to be a hidden one */
 };
 
 /* Buffers larger than this are not kept: many readers of large records would hold much memory for ever. */
@@ -86,7 +87,8 @@ static int bound(const struct cluster *cluster, struct record_read *whole)
 	read->attributes = true;
 	read->log = asked->log;
 	struct service_log log;
-	if (!served_log(cluster, asked->log, &log))
+	if (!served_log(cluster, asked->log, &log) ||
+	    (whole->unknown_log && catalog_shown(&cluster->logs.served, asked->log) == NULL))
 		return served_absence(cluster, asked->log);
 	read->end_offset = log.next_offset;
 	read->begin_offset = log.first_offset;
@@ -253,6 +255,7 @@ int reads_begin(struct cluster *cluster, struct service_read *asked)
 	read->asked = asked;
 	asked->state = read;
 	read->absent = false;
+	read->unknown_log = asked->log != SERVICE_DEFAULT_LOG && asked->log >= cluster->logs.served.next_id;
 	int rc = is_undecided(cluster, asked) ? park(cluster, read) : begin(cluster, read);
 	if (rc < 0) {
 		give_back(cluster, read);

@@ -88,6 +88,37 @@ static void older_records_without_a_key_and_the_largest_record_are_kept(void **s
 	assert_memory_equal(data, "plain", 5);
 }
 
+static void count_answer(struct service_read *read, void *arg)
+{
+	++*(unsigned *)arg;
+}
+
+static void a_read_that_waits_for_an_unknown_log_gets_no_companion(void **state)
+{
+	unsigned answers = 0;
+	keyed_found(3);
+	keyed_log = many_create(0, "later");
+	several_agree(&several);
+	several_kill(&several, 2);
+	assert_int_equal(MANY(0, COMPACT, .log = keyed_log, .on = true), 0);
+	const struct catalog *table = &several_cluster(&several, 0)->logs.served;
+	struct service_read read = {.kind = SERVICE_RECORD, .log = catalog_known(table, keyed_log)->companion};
+	put_history();
+	keyed_compact(0);
+	/* The member will get a base, and so apply all that at once. */
+	several_fill(&several, 0, 60, 4000);
+	assert_int_equal(several_trim(&several, 0, 60), 0);
+	several_pass(&several, 2000);
+	several_isolate(&several, 2, true);
+	several_open(&several, 2);
+	assert_int_equal(service_read(many_service(2), &read, count_answer, &answers), SERVICE_PENDING);
+	several_isolate(&several, 2, false);
+	several_agree(&several);
+	assert_int_equal(answers, 1);
+	assert_int_equal(read.status, -EIDRM);
+	service_read_end(many_service(2), &read);
+}
+
 static void the_companion_is_no_log_to_anybody(void **state)
 {
 	struct service_log log;
@@ -305,6 +336,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		several_test(a_pass_keeps_last_records_at_their_offsets_and_times),
 		several_test(older_records_without_a_key_and_the_largest_record_are_kept),
+		several_test(a_read_that_waits_for_an_unknown_log_gets_no_companion),
 		several_test(the_companion_is_no_log_to_anybody),
 		several_test(a_trim_drops_current_values_only_where_the_flags_say_so),
 		several_test(a_tombstone_goes_a_day_after_the_last_older_value),
