@@ -48,6 +48,8 @@ struct hold_claim {
 	bool noted;   /* it is in the list `noted`, to be compared with its reader's row */
 	bool tried;   /* it has asked for the reader since that became free; workers may have priority */
 	bool dormant; /* its process has been silent since a timeout, so it does not ask for the reader */
+	/* It gives up the reader because of a timeout, so its DROP names this member (lease.h). */
+	bool timed_out;
 	uint64_t token, grant;
 	uint64_t acknowledged; /* the offset that its process has acknowledged under that grant */
 	uint64_t offered;      /* the offset that is ready to be committed; at most `acknowledged` */

@@ -146,8 +146,8 @@ void hold_release_op(struct service *service, struct service_hold *hold, bool st
 
 static struct service_holder label_of(const struct cluster *cluster, const struct hold_claim *claim)
 {
-	return (struct service_holder){
-		.member = cluster->identity.id, .since_ns = claim->since_ns, .worker = claim->hold->worker};
+	const struct service_worker worker = claim->hold != NULL ? claim->hold->worker : (struct service_worker){0};
+	return (struct service_holder){.member = cluster->identity.id, .since_ns = claim->since_ns, .worker = worker};
 }
 
 bool hold_describe(const struct cluster *cluster, uint32_t reader, struct service_holder *holder)
@@ -166,7 +166,7 @@ bool hold_describe(const struct cluster *cluster, uint32_t reader, struct servic
 static void expire(struct cluster *cluster, struct hold_claim *claim, const struct readers_row *row)
 {
 	struct service_log log = {0};
-	claim->dormant = true;
+	claim->dormant = claim->timed_out = true;
 	claim->busy_ms = 0;
 	claims_move(claim, CLAIM_EXPIRED, claim->part);
 	served_log(cluster, row->reader.log, &log);
@@ -327,7 +327,7 @@ static void apply_answer(struct cluster *cluster, struct hold_claim *claim, int 
 	                      cluster->hooks->may_be_deposed(cluster);
 	/* A leader with no disk space for an entry still renews leases. */
 	if ((status == 0 || status == -ENOSPC) && !doubtful)
-		claim->renewed_ms = own ? table->sent_ms : 0;
+		claim->renewed_ms = own && claim->part != CLAIM_SENT_LAST ? table->sent_ms : 0;
 	if (!own || (claim->part == CLAIM_SENT_LABEL && status == 0))
 		claim->label_term = own ? table->sent_term : 0;
 	/* The offset is committed, so forget it. If it was past the log's end, it must not cover future records. */
@@ -340,6 +340,7 @@ static void apply_answer(struct cluster *cluster, struct hold_claim *claim, int 
 	else
 		claims_move(claim, claim->state, CLAIM_UNSENT);
 	claim->tried = claim->tried && status == 0;
+	claim->timed_out = claim->timed_out && claim->state != CLAIM_WAITING;
 	if (!own || claim->state != CLAIM_HELD || claim->offered != 0)
 		claims_note(table, claim);
 }
@@ -394,14 +395,14 @@ static size_t gather(struct cluster *cluster, uint64_t now_ms)
 			claim->since_ns = time_ns;
 		enum claim_part part = STATE_IN(claim->state, CLAIM_ACTIVE) ? CLAIM_SENT : CLAIM_SENT_LAST;
 		/* Add the holder's name, except to a request with many offsets, where it would cost further entries. */
-		if (part == CLAIM_SENT && lacks_label(cluster, claim) && labels < LABELS_MAX &&
-		    (wish == READERS_WANT || count <= HOLD_PROMPT_MAX) &&
-		    count + LEASE_LABEL_ROWS <= READERS_PLACES_MAX) {
+		const bool names = part == CLAIM_SENT && lacks_label(cluster, claim) && labels < LABELS_MAX &&
+		                   (wish == READERS_WANT || count <= HOLD_PROMPT_MAX);
+		if ((names || claim->timed_out) && count + LEASE_LABEL_ROWS <= READERS_PLACES_MAX) {
 			const struct service_holder label = label_of(cluster, claim);
 			lease_label_encode(&label, &table->places[count]);
 			count += LEASE_LABEL_ROWS;
 			labels++;
-			part = CLAIM_SENT_LABEL;
+			part = names ? CLAIM_SENT_LABEL : part;
 		}
 		claims_move(claim, claim->state, part);
 	}

@@ -36,23 +36,25 @@ void lease_label_encode(const struct service_holder *holder, struct readers_plac
 	}
 }
 
-/* Stores the holder's description, if one follows row `index` of the request. Without memory it is dropped. */
-static void keep_label(struct lease *lease, const struct control *wishes, size_t index)
+/* Reads the holder's description that follows row `index` of the request. False if none does. */
+static bool read_label(const struct control *wishes, size_t index, struct label_code *code)
 {
-	const struct readers_place wish = readers_place_of(wishes, index);
 	if (index + LEASE_LABEL_ROWS >= wishes->value_size / CONTROL_PLACE_SIZE ||
 	    readers_place_of(wishes, index + 1).reader != 0)
-		return;
+		return false;
+	const char *rows = (const char *)wishes->value + (index + 1) * CONTROL_PLACE_SIZE;
+	for (size_t i = 0; i < LEASE_LABEL_ROWS; i++)
+		memcpy((char *)code + i * PIECE_SIZE, rows + i * CONTROL_PLACE_SIZE + sizeof(uint32_t), PIECE_SIZE);
+	return true;
+}
+
+/* Stores the holder's description. Without memory it is dropped. */
+static void keep_label(struct lease *lease, const struct readers_place *wish, const struct label_code *code)
+{
 	if (lease->labels == NULL)
 		lease->labels = calloc(SERVICE_READER_SLOTS, sizeof *lease->labels);
-	if (lease->labels == NULL)
-		return;
-	struct lease_label *label = &lease->labels[wish.reader % SERVICE_READER_SLOTS];
-	const char *rows = (const char *)wishes->value + (index + 1) * CONTROL_PLACE_SIZE;
-	label->token = wish.holder;
-	for (size_t i = 0; i < LEASE_LABEL_ROWS; i++)
-		memcpy((char *)&label->code + i * PIECE_SIZE, rows + i * CONTROL_PLACE_SIZE + sizeof(uint32_t),
-		       PIECE_SIZE);
+	if (lease->labels != NULL)
+		lease->labels[wish->reader % SERVICE_READER_SLOTS] = (struct lease_label){wish->holder, *code};
 }
 
 static struct service_holder decode_label(const struct label_code *code)
@@ -202,19 +204,24 @@ int lease_take(struct cluster *cluster, const struct control *wishes)
 	uint32_t count = 0;
 	begin_term(cluster);
 	for (size_t i = 0; i < wishes->value_size / CONTROL_PLACE_SIZE; i++) {
-		const struct readers_place wish = readers_place_of(wishes, i);
+		struct readers_place wish = readers_place_of(wishes, i);
 		prefetch(readers, wishes, i + 16);
 		struct readers_row *row = readers_row(readers, wish.reader);
 		if (row == NULL)
 			continue;
+		struct label_code code;
+		const bool labelled = read_label(wishes, i, &code), timed_out = labelled && wish.wish == READERS_DROP;
+		const struct label_code *last = timed_out ? label_of(lease, row) : NULL;
+		if (last != NULL && last->member != code.member)
+			wish.wish = READERS_KEEP;
 		assert(count < READERS_PLACES_MAX && row->planned <= count);
 		places[count] = (struct readers_place){wish.reader, READERS_SET, row->holder, row->grant,
 		                                       row->reader.offset};
 		struct readers_place *place = &places[row->planned > 0 ? row->planned - 1 : count];
 		if (fulfil(cluster, row, &wish, place, now_ms) && row->planned == 0)
 			row->planned = ++count;
-		if (place->holder == wish.holder)
-			keep_label(lease, wishes, i);
+		if (labelled && !timed_out && place->holder == wish.holder)
+			keep_label(lease, &wish, &code);
 	}
 	if (count == 0)
 		return 0;

@@ -7,6 +7,9 @@
  * not rely on clocks: only the present grant moves one. While a slow link holds a member's messages up, the leader's
  * side of a lease lasts longer (peers/slow.c).
  *
+ * A process may resume at another member under its token, and the first member's timeout must not end that new lease.
+ * So the DROP after a timeout has a label, and counts as a KEEP if the holder's last label is another member's.
+ *
  * Each place costs a row in an entry. A member commits places at once while few of them move. With more, it commits
  * them together and then pauses in proportion to their number, so that the bytes written do not grow with the rate of
  * records. */
