@@ -53,7 +53,7 @@ bool jobs_answer(struct worker *worker)
 	struct world *world = &worker->sim->world;
 	const uint64_t dice = features_on(worker->sim, FEATURE_WORDS) ? world_between(world, 0, 99) : 99;
 	struct check_job *job = check_job(&worker->sim->check.readers[worker->take.reader], worker->take.offset);
-	struct service_word word = {.kind = SERVICE_WORD_RETRY, .reason = "it is so"};
+	struct service_word word = {.kind = SERVICE_WORD_RETRY, .reason = JOBS_REASON};
 	if (features_on(worker->sim, FEATURE_RELEASE) && world_chance(world, 300)) {
 		word.kind = SERVICE_WORD_RELEASE;
 		word.pause_ns = times_draw_ns(worker->sim);

@@ -10,6 +10,8 @@
 
 struct control;
 
+#define JOBS_REASON "it is so" /* in every word of a worker */
+
 /* Starts the operator who pauses readers. */
 void jobs_start(struct sim *sim);
 /* Adds a reader's retry= and delay=, which are the same each time. */

@@ -10,6 +10,7 @@
 #include "cluster/machine/control.h"
 #include "cluster/machine/marks.h"
 #include "service/readers/letters.h"
+#include "tests/sim/queue/jobs.h"
 #include "tests/sim/sim.h"
 
 #define TRACKERS_MAX 6u                         /* in a life: they take readers' ids */
@@ -131,8 +132,11 @@ uint32_t letters_take(struct sim *sim, const struct log_frame *frame, const stru
 	check_set_aside(sim, aside);
 	pairs_use(sim, reader->log, FEATURE_DEAD_LETTERS);
 	const struct check_job *job = &reader->jobs[aside->offset];
+	/* A `release TIME` for which the disk has no room stays in the leader's memory, with its newer reason. */
+	const bool unsaved = job->released && excuses_short_since(sim, check_seen_us(sim, job->slip.entry)) &&
+	                     memmem(bytes, size, JOBS_REASON, strlen(JOBS_REASON)) != NULL;
 	if (agenda_slip(job) != NULL && job->slip.reason[0] != '\0' &&
-	    shares_judge(sim, SHARE_REASON, excuses_blind(sim)) &&
+	    shares_judge(sim, SHARE_REASON, excuses_blind(sim) || unsaved) &&
 	    memmem(bytes, size, job->slip.reason, strlen(job->slip.reason)) == NULL)
 		world_break(&sim->world,
 		            "the dead letter of record %" PRIu64 " of reader %u lacks the reason in its slip",
