@@ -115,14 +115,10 @@ bool schedule_damaged(const struct node *node)
 	return node->sim->schedule.damaged & (1u << node->index);
 }
 
-bool schedule_may_harm(const struct node *victim)
+/* Whether a majority of these voters stays unharmed if one more is harmed. */
+static bool bears_harm(struct sim *sim, const struct machine_members *members)
 {
-	struct sim *sim = victim->sim;
-	const struct machine_members *members = &sim->check.machine.members;
 	unsigned voters = 0, damaged = 0;
-	if (sim->schedule.shrinks || !check_is_member(victim) || schedule_damaged(victim) || victim->copied ||
-	    schedule_flawed(victim))
-		return false;
 	for (size_t i = 0; i < members->count; i++) {
 		if (members->members[i].role != SERVICE_VOTER)
 			continue;
@@ -133,6 +129,20 @@ bool schedule_may_harm(const struct node *victim)
 	for (unsigned i = 0; i < sim->node_count; i++)
 		damaged += schedule_damaged(&sim->nodes[i]) && !check_is_member(&sim->nodes[i]);
 	return 2 * (damaged + 1) < voters;
+}
+
+bool schedule_may_harm(const struct node *victim)
+{
+	struct sim *sim = victim->sim;
+	if (sim->schedule.shrinks || !check_is_member(victim) || schedule_damaged(victim) || victim->copied ||
+	    schedule_flawed(victim))
+		return false;
+	/* A promotion counts in elections before it is committed. */
+	for (const struct node *node = sim->nodes; node < sim->nodes + sim->node_count; node++)
+		if (node_up(node) && look_machine(node->cluster)->members.entry > sim->check.last &&
+		    !bears_harm(sim, &look_machine(node->cluster)->members))
+			return false;
+	return bears_harm(sim, &sim->check.machine.members);
 }
 
 struct node *schedule_victim(struct sim *sim)
