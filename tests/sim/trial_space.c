@@ -336,8 +336,11 @@ bool trial_space_tick(struct sim *sim)
 	} else {
 		/* Workers take a backlog record by record, and compression lets hundreds of them fit on the disks. */
 		const uint64_t worked = space->way == TRIAL_BY_WORKERS ? sim->check.readers[space->reader].offset : 0;
+		/* It also makes the disks slow to fill. Their size bounds that progress. */
+		const uint64_t progress = stages[space->stage].run == fill ? kept_size(&sim->check.logs[space->log])
+		                                                           : worked;
 		space->ticks++;
-		goals_wait(sim, &sim->goals.space, worked, "%s (way %d)", stages[space->stage].failure, space->way);
+		goals_wait(sim, &sim->goals.space, progress, "%s (way %d)", stages[space->stage].failure, space->way);
 	}
 	space->filling = space->stage < sizeof stages / sizeof stages[0];
 	return !space->filling;
