@@ -148,18 +148,26 @@ static size_t others(const struct cluster *cluster, uint64_t times_ns[SERVICE_ME
 	return count;
 }
 
+static size_t count_near(const uint64_t *times_ns, size_t count, uint64_t time_ns)
+{
+	size_t near = 0;
+	for (size_t i = 0; i < count; i++)
+		near += apart(times_ns[i], time_ns) <= CLOCK_FAR_NS;
+	return near;
+}
+
 /* Returns the time on which a majority of the voters agrees, if now_ns is far from it; otherwise 0. */
 static uint64_t majority_elsewhere(const struct cluster *cluster, uint64_t now_ns)
 {
 	uint64_t times_ns[SERVICE_MEMBERS_MAX];
 	const size_t voters = machine_voters(&cluster->machine.members), count = others(cluster, times_ns);
-	for (size_t i = 0; i < count; i++) {
-		size_t agree = 0;
-		for (size_t k = 0; k < count; k++)
-			agree += apart(times_ns[i], times_ns[k]) <= CLOCK_FAR_NS;
-		if (agree > voters / 2 && apart(times_ns[i], now_ns) > CLOCK_FAR_NS)
+	/* A clock between two others may give each a majority. Neither is wrong, or they would hand over in turns. */
+	const bool votes = machine_is_voter(&cluster->machine.members, cluster->identity.id);
+	if (count_near(times_ns, count, now_ns) + votes > voters / 2)
+		return 0;
+	for (size_t i = 0; i < count; i++)
+		if (count_near(times_ns, count, times_ns[i]) > voters / 2 && apart(times_ns[i], now_ns) > CLOCK_FAR_NS)
 			return times_ns[i];
-	}
 	return 0;
 }
 

@@ -88,6 +88,18 @@ static void members_whose_clocks_are_wrong_together_have_a_leader(void **state)
 	several_lead(&several);
 }
 
+static void a_clock_that_a_majority_agrees_with_is_right_although_another_is_far(void **state)
+{
+	several_found_warm(&several, 3);
+	const uint64_t term = several_cluster(&several, 0)->term;
+	move_clock(1, CLOCK_FAR_NS * 2 / 3);
+	move_clock(2, CLOCK_FAR_NS * 4 / 3);
+	several_pass(&several, 6000);
+	for (size_t i = 0; i < 3; i++)
+		assert_int_equal(ahead_s(i), 0);
+	assert_int_equal(several_cluster(&several, 0)->term, term);
+}
+
 /* Only node 1 can be elected. */
 static bool lose_votes(struct several *all, size_t from, size_t to, struct message *message)
 {
@@ -134,6 +146,7 @@ int main(void)
 		several_test(a_member_whose_clock_is_far_from_the_others_does_not_stand),
 		several_test(members_whose_clocks_are_all_apart_have_a_leader),
 		several_test(members_whose_clocks_are_wrong_together_have_a_leader),
+		several_test(a_clock_that_a_majority_agrees_with_is_right_although_another_is_far),
 		several_test(one_with_a_wrong_clock_leads_when_the_others_come_to_no_leader),
 		several_test(members_that_do_not_tell_the_time_are_not_compared),
 	};
