@@ -234,7 +234,7 @@ static void on_take(struct service_take *take, void *arg)
 	struct call *call = job->call;
 	struct work *work = call->state;
 	if (take->state == SERVICE_TAKE_OVER && take->status == -ECANCELED && !job->seen) {
-		/* The worker may have left a blocked call and got the record elsewhere. Asking now would take it away. */
+		/* The worker may have left a blocked call and got the record elsewhere. Asking would take it away. */
 		if (job->unsent_place == NULL || call_room(call))
 			take_again(job);
 	} else if (take->state == SERVICE_TAKE_OVER) {
@@ -256,7 +256,11 @@ void work_jobs_begin(struct call *call, const struct service_take *take, const s
 	struct work *work = call->state;
 	const bool says_ok = action->kind == ACTION(OK);
 	struct job *job = work_jobs_find(call, take->token);
-	if (job != NULL) /* the client has abandoned the call that has this job, even if that still looks open */
+	/* The client has abandoned one of the two calls, and this request may be a late one of that call. clog's own
+	 * client answers the end of its live call by resuming its jobs. Other clients may use both calls. */
+	if (job != NULL && job->call != call && !job->call->request.has_agent)
+		call_refuse(job->call, -EHOSTUNREACH, "another call has taken over a job of this one; retry the call");
+	else if (job != NULL)
 		work_jobs_end(job, SERVICE_TAKE_STAY);
 	job = work->count < WORK_TAKES_MAX ? malloc(sizeof *job) : NULL;
 	if (job == NULL) {

@@ -344,6 +344,18 @@ static void a_silent_worker_keeps_only_the_records_that_were_sent(void **state)
 	assert_string_equal(client->calls[stream].status, "14");
 }
 
+static void a_call_whose_job_another_call_takes_over_is_asked_to_resume(void **state)
+{
+	struct client *client = *state;
+	Log__V1__WorkRequest request = LOG__V1__WORK_REQUEST__INIT;
+	request.take = 1;
+	request.token = 7;
+	const int32_t live = work(client, &request), stale = work(client, &request);
+	assert_string_equal(client->calls[live].status, "14");
+	assert_false(client->calls[stale].closed);
+	assert_int_equal(client->door.take_count, 1);
+}
+
 /* Begins a call that confirms an `ok` and waits for a record, and takes its right away. */
 static int32_t deny_worker(struct client *client)
 {
@@ -455,6 +467,8 @@ int main(void)
 	                                        client_tear_down),
 		cmocka_unit_test_setup_teardown(who_pings_slowly_stays, client_set_up, client_tear_down),
 		cmocka_unit_test_setup_teardown(a_call_has_no_more_takes_than_it_may, client_set_up, client_tear_down),
+		cmocka_unit_test_setup_teardown(a_call_whose_job_another_call_takes_over_is_asked_to_resume,
+	                                        client_set_up, client_tear_down),
 		cmocka_unit_test_setup_teardown(a_denied_worker_learns_the_outcome_of_its_ok_but_gets_no_record,
 	                                        client_set_up, client_tear_down),
 		cmocka_unit_test_setup_teardown(a_blocked_call_replaces_a_revoked_record_only_when_it_has_room,
