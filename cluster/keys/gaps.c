@@ -89,7 +89,7 @@ static void conclude(struct gaps_read *read)
 	} else if (read->high == read->end || read->found >= read->bounds.log_first) {
 		read->stage = IN_LOG;
 	} else if (read->asked->kind == SERVICE_SEEK) {
-		read->asked->record = (struct service_record){.offset = MAX(read->found, read->bounds.start)};
+		read->asked->record = (struct service_record){.offset = read->found};
 		answer(read, 0);
 	} else {
 		read->stage = FETCHING_COPIES;
@@ -151,7 +151,9 @@ static int narrow(struct gaps_read *read)
 	struct kept_origin origin;
 	if (!kept_decode(&read->probe.record.attributes, &origin))
 		return -EIO;
-	if (asked->kind == SERVICE_SEEK ? origin.time_ns < asked->time_ns : origin.offset < asked->offset) {
+	/* A trimmed record's copy stays until the next pass. Its time does not count: the clock may have been ahead. */
+	if (origin.offset < read->bounds.start ||
+	    (asked->kind == SERVICE_SEEK ? origin.time_ns < asked->time_ns : origin.offset < asked->offset)) {
 		read->low = read->probe.offset + 1;
 	} else {
 		read->high = read->probe.offset;

@@ -88,6 +88,24 @@ static void older_records_without_a_key_and_the_largest_record_are_kept(void **s
 	assert_memory_equal(data, "plain", 5);
 }
 
+static void a_trimmed_copy_from_the_future_misleads_no_search_by_time(void **state)
+{
+	keyed_found(1);
+	uint64_t *time_ns = &several_member(&several, 0)->host.time_ns;
+	assert_int_equal(MANY(0, EXPIRE_KEYS, .log = keyed_log, .on = true), 0);
+	*time_ns += 10 * CLOCK_HOLD_NS;
+	keyed_put(0, "future", "1");
+	*time_ns -= 10 * CLOCK_HOLD_NS;
+	keyed_put(0, "a", "1");
+	several_pass(&several, 10);
+	struct service_read seek = {.kind = SERVICE_SEEK, .log = keyed_log, .kept = true, .time_ns = *time_ns};
+	keyed_put(0, "a", "2");
+	assert_int_equal(keyed_compact(0), 2);
+	assert_int_equal(MANY(0, TRIM, .log = keyed_log, .offset = 1), 0);
+	assert_int_equal(many_read(0, &seek), 0);
+	assert_int_equal(seek.record.offset, 2);
+}
+
 static void count_answer(struct service_read *read, void *arg)
 {
 	++*(unsigned *)arg;
@@ -336,6 +354,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		several_test(a_pass_keeps_last_records_at_their_offsets_and_times),
 		several_test(older_records_without_a_key_and_the_largest_record_are_kept),
+		several_test(a_trimmed_copy_from_the_future_misleads_no_search_by_time),
 		several_test(a_read_that_waits_for_an_unknown_log_gets_no_companion),
 		several_test(the_companion_is_no_log_to_anybody),
 		several_test(a_trim_drops_current_values_only_where_the_flags_say_so),
