@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "tests/service/say_ok.h"
+#include "tests/sim/look.h"
 #include "tests/sim/sim.h"
 
 #define FILLER "filler"     /* the name of the log, and of its reader */
@@ -221,6 +222,16 @@ static uint64_t kept_size(const struct check_log *log)
 	return log->stream_size - check_position(log, log->first_offset);
 }
 
+/* Whether the disks have got room in another way, and the history stays young because the leader's clock is behind. */
+static bool needs_no_pass(struct sim *sim, const struct check_log *log)
+{
+	for (struct node *node = sim->nodes; node < sim->nodes + sim->node_count; node++)
+		if (node_up(node) && look_leads(node->cluster) && !look_filling(node->cluster) &&
+		    log->records[log->first_offset].time_ns > node->door.time_ns(&node->door) + EXCUSES_SKEW_NS)
+			return true;
+	return false;
+}
+
 static bool free_space(struct sim *sim)
 {
 	const struct trial_space *space = &sim->trial.space;
@@ -233,7 +244,7 @@ static bool free_space(struct sim *sim)
 	if (space->way == TRIAL_BY_PASS)
 		return until(sim, !check_reader_exists(sim, space->reader),
 		             (struct service_command){.kind = SERVICE_REMOVE_READER, .reader = space->reader}) &&
-		       freed;
+		       (freed || needs_no_pass(sim, log));
 	if (space->way == TRIAL_BY_WORKERS)
 		return drain(sim, kept_size(log) < 2 * (uint64_t)KEPT_SIZE);
 	if (space->way != TRIAL_BY_READER)
