@@ -186,7 +186,7 @@ void waits_watch(struct node *node)
 	disk->read = on_read;
 	disk->write = on_write;
 	disk->sync = on_sync;
-	disk->resize = on_resize;
+	disk->resize = inner.resize != NULL ? on_resize : NULL;
 	disk->rename = on_rename;
 	disk->remove = on_remove;
 	disk->sync_folder = on_sync_folder;
