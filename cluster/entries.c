@@ -75,12 +75,12 @@ static void cut_steps(struct cluster *cluster, uint64_t first)
 	}
 }
 
-/* The step of an entry that the log was opened with. What is damaged is passed over: what it held is seen with the
- * next one. */
+/* The step of an entry that the log was opened with. Damaged records still count. Any other damage hides the
+ * entry's end, which then shows with the next one. */
 static int load_step(struct cluster *cluster, uint64_t entry, struct log_tail *at, struct clog_error *err)
 {
 	struct log_frame *frame;
-	int rc = log_read_frame(cluster->log, entry, &frame, err);
+	int rc = log_read_rows(cluster->log, entry, &frame, err);
 	if (rc == -EBADMSG) {
 		at->entry = entry;
 		cluster->steps.all[cluster->steps.end++] = (struct step){.after = *at};

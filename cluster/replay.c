@@ -118,7 +118,7 @@ static void note_hidden_level(struct cluster *cluster, uint64_t entry)
 	hidden->entry = entry;
 	log_base(cluster->log, &hidden->before);
 	while (--entry > hidden->before.entry) {
-		if (log_read_frame(cluster->log, entry, &frame, NULL) != 0)
+		if (log_read_rows(cluster->log, entry, &frame, NULL) != 0)
 			continue;
 		entries_tail_after(frame, &hidden->before);
 		log_frame_unref(frame);

@@ -311,7 +311,8 @@ static void hide_the_level(bool to_the_end, bool capped)
 	struct log_stat before, after;
 	size_t size;
 	several_found(&several, 3);
-	several_fill(&several, 0, 2, 10);
+	several_fill(&several, 0, 1, 10);
+	several_append(&several, 0, "the second");
 	several_agree(&several);
 	log_stat(harm_cluster(1)->log, &before);
 	const uint32_t other = many_create(0, "other");
@@ -385,6 +386,22 @@ static void nor_does_a_trim_from_another_members_catalog(void **state)
 	}
 }
 
+static void a_damaged_record_before_the_hidden_level_counts_once_it_is_applied(void **state)
+{
+	hide_the_level(true, false);
+	many_rot(1, ".store", "the second", 0);
+	several_kill(&several, 1);
+	several_lose(&several, 1, MESSAGE_FETCH, UINT32_MAX);
+	several_open(&several, 1);
+	several_pass(&several, 3000);
+	assert_int_equal(harm_cluster(1)->applied.entry, harm_cluster(1)->hidden_level.entry - 1);
+	assert_int_equal(many_log(1, SERVICE_DEFAULT_LOG).next_offset, 2);
+	assert_int_equal(many_log(1, SERVICE_DEFAULT_LOG).stream_end, many_log(0, SERVICE_DEFAULT_LOG).stream_end);
+	/* It also counts after the member has stopped waiting for a repair. */
+	several_pass(&several, (uint64_t)MEND_TRIES * FETCH_MS);
+	assert_int_equal(many_log(1, SERVICE_DEFAULT_LOG).next_offset, 2);
+}
+
 static void a_member_starts_with_settings_above_the_level_that_it_can_read(void **state)
 {
 	hide_the_level(false, true);
@@ -406,6 +423,7 @@ int main(void)
 		several_test(a_lone_member_without_its_end_starts_only_when_told_to),
 		several_test(damage_that_hides_the_level_does_not_lengthen_the_default_log),
 		several_test(nor_does_it_while_no_repair_comes),
+		several_test(a_damaged_record_before_the_hidden_level_counts_once_it_is_applied),
 		several_test(nor_does_a_trim_from_another_members_catalog),
 		several_test(a_member_starts_with_settings_above_the_level_that_it_can_read),
 		several_test(a_member_whose_configurations_are_repaired_leads_all_members),
