@@ -114,6 +114,10 @@ bool check_producer_refused(const struct check_append *append, int status)
 		return false;
 	const bool gap = status == -EILSEQ || status == -ENOKEY;
 	append->sim->counts.events[gap ? SIM_GAP : status == -EALREADY ? SIM_TOO_OLD : SIM_FENCED]++;
+	/* The cap may have refused the batch before it. If an election precedes that answer, it is judged again. */
+	if (gap && append->behind != NULL && append->behind->fate == CHECK_PENDING &&
+	    excuses_rule_since(append->node, append->log, EXCUSES_AT_CAP, append->behind->sent_us))
+		append->sim->check.appends[append->number]->behind = NULL;
 	if (stream->loose || check_lags(append->sim))
 		return true;
 	if (status == -ENOKEY && !may_have_dropped(&append->sim->check, stream->id))
