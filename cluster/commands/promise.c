@@ -60,6 +60,20 @@ static int admit_setting(struct cluster *cluster, const struct message *message,
 	return room_admit_setting(cluster, (uint32_t)message->size);
 }
 
+/* A command that makes no entry only reads the state, which is outdated at a deposed leader. So a majority confirms the
+ * term before the answer. Leases allow for a deposed leader, and need no confirmation (readers/lease.h). */
+static int take_command(struct cluster *cluster, const struct message *message, struct control *control,
+                        struct request *promised)
+{
+	const uint64_t entry = cluster->machine.entry;
+	const int rc = change_concerns(control) ? change_take(cluster, message, control, promised)
+	                                        : command_take(cluster, message, control, promised);
+	if (rc != 0 || cluster->machine.entry != entry || control->type == CONTROL_PLACES)
+		return rc;
+	echo_ask(cluster, promised);
+	return VERDICT_ANSWERED;
+}
+
 static int take_control(struct cluster *cluster, const struct message *message, struct request *promised)
 {
 	struct control control;
@@ -87,10 +101,8 @@ static int take_control(struct cluster *cluster, const struct message *message, 
 		crews_answer(cluster, promised->origin, promised->number, control.log);
 		return VERDICT_ANSWERED;
 	}
-	if (change_concerns(&control))
-		return change_take(cluster, message, &control, promised);
-	if (command_concerns(cluster, &control))
-		return command_take(cluster, message, &control, promised);
+	if (change_concerns(&control) || command_concerns(cluster, &control))
+		return take_command(cluster, message, &control, promised);
 	log_tail(cluster->log, &tail);
 	if (control.type == CONTROL_TRIM && control.offset > tail.next_offset)
 		return -EINVAL;
@@ -104,13 +116,21 @@ static int take_control(struct cluster *cluster, const struct message *message, 
 	return rc;
 }
 
-/* Whether the leader has already accepted this request, and waits for its entry to be applied. */
-static bool is_promised(const struct cluster *cluster, uint64_t origin, uint64_t number)
+static bool is_listed(const struct request *list, uint64_t origin, uint64_t number)
 {
-	for (const struct request *request = cluster->requests.promised; request != NULL; request = request->next)
+	for (const struct request *request = list; request != NULL; request = request->next)
 		if (request->origin == origin && request->number == number)
 			return true;
 	return false;
+}
+
+/* Whether the leader has already decided this request, and waits for its entry or for a majority's confirmation. */
+static bool is_promised(const struct cluster *cluster, uint64_t origin, const struct message *message)
+{
+	const uint64_t number = message->request.number;
+	return is_listed(cluster->requests.promised, origin, number) ||
+	       (message->type == MESSAGE_CONTROL &&
+	        (is_listed(cluster->echo.asking, origin, number) || is_listed(cluster->echo.next, origin, number)));
 }
 
 /* Returns the link that points to a request in a list of waiting ones, or else the NULL link at the list's end. */
@@ -192,7 +212,7 @@ void promise_take(struct cluster *cluster, uint64_t origin, const struct message
 	struct request promised = {.origin = origin, .number = number};
 	struct parked **list = &cluster->requests.parked;
 	int rc;
-	if (is_promised(cluster, origin, number) || *find_parked(&cluster->requests.changes, origin, number) != NULL)
+	if (is_promised(cluster, origin, message) || *find_parked(&cluster->requests.changes, origin, number) != NULL)
 		return;
 	switch (message->type) {
 	case MESSAGE_END:

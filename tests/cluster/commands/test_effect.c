@@ -1,4 +1,4 @@
-/* A command whose first try has taken effect is not refused when it is sent to the next leader. */
+/* Commands across a change of leader: one that has taken effect is not refused, and no old state decides one. */
 #include "tests/cluster/queue/jobs.h"
 
 static struct told told;
@@ -130,9 +130,93 @@ static void a_late_refusal_does_not_count_once_the_next_leader_is_asked(void **s
 	assert_int_equal(told.command.status, 0);
 }
 
+static bool answer_no_space(struct several *all, size_t from, size_t to, struct message *message)
+{
+	if (message->type == MESSAGE_RESULT && message->result.number == told.command.transit.number)
+		message->result = (struct message_result){.number = message->result.number, .status = -ENOSPC};
+	return false;
+}
+
+static void a_move_that_has_taken_effect_is_not_refused_for_a_full_disk(void **state)
+{
+	jobs_found(3, 10);
+	assert_true(MANY(0, MOVE_READER, .log = jobs_log, .reader = jobs_reader, .offset = 5) >= 0);
+	ask((struct service_command){.kind = SERVICE_MOVE_READER, .log = jobs_log, .reader = jobs_reader}, true);
+	several_elect(&several, 1);
+	several.filter = answer_no_space;
+	several_await(&several, is_answered, NULL, "the answer");
+	assert_int_equal(told.command.status, -ETIMEDOUT);
+}
+
+/* Node 1 is elected, and node 0 does not hear of it. */
+static void depose(void)
+{
+	const struct cluster *old = several_cluster(&several, 0);
+	const struct message stand = {.type = MESSAGE_TIMEOUT_NOW,
+	                              .term = old->term,
+	                              .timeout_now = {.last_entry = old->machine.entry, .last_term = old->term}};
+	several_agree(&several);
+	several.cut[1][0] = several.cut[2][0] = true;
+	several_forge(&several, 0, 1, &stand);
+	several_settle(&several);
+	assert_true(cluster_ready(several_cluster(&several, 1)));
+}
+
+static int ask_deposed(struct service_command command)
+{
+	told = (struct told){.command = command};
+	assert_true(cluster_ready(several_cluster(&several, 0)));
+	several_tell(&several, 0, &told);
+	several_settle(&several);
+	several_isolate(&several, 0, false);
+	several_pass(&several, 2000);
+	assert_int_equal(told.answers, 1);
+	return told.command.status;
+}
+
+static void a_deposed_leader_refuses_nothing_by_its_old_state(void **state)
+{
+	several_found(&several, 3);
+	assert_true(MANY(0, RAISE, .level = SERVICE_LEVEL_MAX) >= 0);
+	depose();
+	assert_int_equal(MANY(1, COMPACT, .on = true), 0);
+	assert_int_equal(ask_deposed((struct service_command){.kind = SERVICE_COMPACT_NOW}), 0);
+}
+
+static void a_deposed_leader_confirms_nothing_by_its_old_state(void **state)
+{
+	jobs_found(3, 10);
+	const struct service_command forward = {
+		.kind = SERVICE_MOVE_READER, .log = jobs_log, .reader = jobs_reader, .offset = 5, .only_forward = true};
+	assert_true(many_command(0, forward) >= 0);
+	depose();
+	assert_true(MANY(1, MOVE_READER, .log = jobs_log, .reader = jobs_reader, .offset = 0) >= 0);
+	assert_int_equal(ask_deposed(forward), 0);
+	assert_int_equal(jobs_seen(1).offset, 5);
+}
+
+static void a_command_is_not_decided_again_while_its_refusal_waits_for_a_majority(void **state)
+{
+	jobs_found(3, 10);
+	told = (struct told){.command = {.kind = SERVICE_TRIM, .log = jobs_log, .offset = 11}};
+	several_lose(&several, 0, MESSAGE_ECHO, 1000);
+	several_tell(&several, 1, &told);
+	several_settle(&several);
+	many_fill(0, jobs_log, 2, 10);
+	several_pass(&several, 3000);
+	several.lost_count = 0;
+	several_pass(&several, 2000);
+	assert_int_equal(told.command.status, -EINVAL);
+	assert_int_equal(many_log(0, jobs_log).first_offset, 0);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		several_test(a_move_that_has_taken_effect_is_not_refused_for_a_full_disk),
+		several_test(a_deposed_leader_refuses_nothing_by_its_old_state),
+		several_test(a_deposed_leader_confirms_nothing_by_its_old_state),
+		several_test(a_command_is_not_decided_again_while_its_refusal_waits_for_a_majority),
 		several_test(a_delivery_whose_dead_letter_log_has_gone_since_is_not_refused),
 		several_test(one_that_has_not_taken_effect_is),
 		several_test(a_spare_cannot_know_that),
