@@ -188,7 +188,7 @@ class Exec(ExecTest):
         word = "echo working >&0; "
         for before in f"tail -f /dev/null & {word}kill $!; ", f"tail -f /dev/null & ({word}); kill $!; ", 101 * word:
             self.queue(RECORD)
-            self.work(f"{before}{HANDLER} counted", "--attempts=1", status=1)
+            self.work(f"{before}{HANDLER} told", "--attempts=1", status=1)
             self.assertEqual((self.lag(), ADVICE in self.said), (1, True), self.said)
 
     def test_a_word_in_a_plain_stdin_is_found_whatever_the_record(self):
