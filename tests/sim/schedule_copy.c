@@ -29,6 +29,8 @@ static void run_copy(struct node *node)
 	snprintf(copy->name, sizeof copy->name, "%s", node->name);
 	copy->original = node;
 	copy->copied = true;
+	/* The folder lacks the notes of rosters that its original has had to delete. */
+	sim->excuses.nodes[copy->index].rosters_entry = sim->excuses.nodes[node->index].rosters_entry;
 	node_change_disk(copy, node->old);
 	node->old = NULL;
 	memory_disk_recreate_files(copy->memory);

@@ -133,7 +133,8 @@ uint32_t letters_take(struct sim *sim, const struct log_frame *frame, const stru
 	pairs_use(sim, reader->log, FEATURE_DEAD_LETTERS);
 	const struct check_job *job = &reader->jobs[aside->offset];
 	/* A `release TIME` for which the disk has no room stays in the leader's memory, with its newer reason. */
-	const bool unsaved = job->released && excuses_short_since(sim, check_seen_us(sim, job->slip.entry)) &&
+	const bool unsaved = job->released && strcmp(job->slip.reason, JOBS_REASON) != 0 &&
+	                     excuses_short_since(sim, check_seen_us(sim, job->slip.entry)) &&
 	                     memmem(bytes, size, JOBS_REASON, strlen(JOBS_REASON)) != NULL;
 	if (agenda_slip(job) != NULL && job->slip.reason[0] != '\0' &&
 	    shares_judge(sim, SHARE_REASON, excuses_blind(sim) || unsaved) &&
