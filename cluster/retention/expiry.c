@@ -77,6 +77,9 @@ static void take(struct cluster *cluster, int status)
 	if (verdict == PAST && overdue_ns != 0 && read->record.size > 0 &&
 	    read->record.entry < first_young(cluster, overdue_ns))
 		expiry->overdue = true;
+	/* A part whose timestamps stand still has them ahead of the clock, not far behind it. */
+	if (verdict == FRESH)
+		expiry->late = read->record.time_ns + overdue_ns / 2 < cluster->host->time_ns(cluster->host);
 	if (verdict == FRESH)
 		expiry->high = read->offset;
 	else
@@ -106,7 +109,7 @@ static bool begin(struct cluster *cluster, struct catalog_row *row, uint64_t now
 	if (aged)
 		row->look_ms = now_ms + step_ms(log->retain_ns);
 	expiry->log = *log;
-	expiry->overdue = false;
+	expiry->overdue = expiry->late = false;
 	expiry->low = expiry->read.offset = log->first_offset;
 	expiry->high = log->next_offset;
 	expiry->trim = (struct control){.type = CONTROL_TRIM_LOG, .log = log->id};
@@ -193,7 +196,7 @@ static void propose(struct cluster *cluster)
 	/* Cut inside a part if it cannot end: the cap stops it from growing, or its timestamps are wrong. */
 	const bool urgent = expiry->read.kind == LOG_READ_LOCATE
 	                            ? border_is_beyond_cap(&row->log) && !MUTANT(PART_BLOCKS_WRITERS)
-	                            : found && expiry->overdue;
+	                            : found && expiry->overdue && !expiry->late;
 	if (rc == 0 && urgent && row->log.first_offset == expiry->log.first_offset &&
 	    exact.offset > row->log.first_offset)
 		rc = cut_part(cluster, &exact, &row->log, found);

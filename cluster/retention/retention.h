@@ -37,6 +37,7 @@ struct expiry {
 	uint64_t low, high;
 	struct control trim; /* a trim of the records that are so far known to be past the limit */
 	bool overdue;        /* a record is so old that the trim must not wait for its whole part */
+	bool late;           /* but the next one seems young only because this member has applied it late */
 };
 
 /* Whether some log has a retention by size or age. */

@@ -135,6 +135,26 @@ static void a_long_outage_cuts_no_part(void **state)
 	assert_int_equal(many_log(1, log).first_offset, 3);
 }
 
+static void a_record_that_the_leader_has_applied_late_cuts_no_part(void **state)
+{
+	several_found(&several, 3);
+	const uint32_t log = many_create(0, "shipped");
+	assert_int_equal(MANY(0, WHOLE_PARTS, .log = log, .on = true), 0);
+	many_fill(0, log, 2, 10);
+	several_pass(&several, 1000);
+	several_isolate(&several, 1, true);
+	many_fill(0, log, 1, 10);
+	several_pass(&several, 60000);
+	several_isolate(&several, 1, false);
+	several_pass(&several, 2000);
+	several_elect(&several, 1);
+	assert_int_equal(MANY(1, RETAIN, .log = log, .retain.time_ns = UINT64_C(10000000000)), 0);
+	several_pass(&several, 3000);
+	assert_int_equal(many_log(1, log).first_offset, 0);
+	several_pass(&several, 10000);
+	assert_int_equal(many_log(1, log).first_offset, 3);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -145,6 +165,7 @@ int main(void)
 		several_test(a_reader_that_need_not_be_overtaken_any_more_cuts_no_part),
 		several_test(a_cap_below_a_part_stops_no_writer),
 		several_test(a_long_outage_cuts_no_part),
+		several_test(a_record_that_the_leader_has_applied_late_cuts_no_part),
 	};
 	member_hush();
 	return cmocka_run_group_tests(tests, NULL, NULL);
