@@ -114,6 +114,8 @@ static ssize_t on_read(struct log_disk *disk, int handle, void *data, size_t siz
 		memory_disk_fail_reads(node->memory, node->waits.outage_files);
 	const ssize_t count = inner.read(disk, handle, data, size, position, wait);
 	memory_disk_fail_reads(node->memory, NULL);
+	if (count < 0 && count != -EAGAIN && node->waits.outage_until_us > node->sim->world.now_us)
+		excuses_meets_outage(node);
 	return count;
 }
 

@@ -163,6 +163,11 @@ bool excuses_harmed(const struct node *node)
 	return excuses_unreadable(node) || since(&of(node)->harmed, ago(node->sim, EXCUSES_STALE_US));
 }
 
+void excuses_meets_outage(const struct node *node)
+{
+	note(node->sim, &of(node)->blind, true);
+}
+
 static void look_at_damage(struct node *node)
 {
 	const struct sim *sim = node->sim;
@@ -171,7 +176,7 @@ static void look_at_damage(struct node *node)
 	if (fires)
 		noted->fired_us = MAX(sim->world.now_us, 1);
 	const bool has_cause = schedule_damaged(node) || has_failed_a_call(node) || waits_outage(node);
-	const bool fails = fires || node->waits.outage_until_us > sim->world.now_us;
+	const bool fails = fires || (noted->blind.holds && node->waits.outage_until_us > sim->world.now_us);
 	note(sim, &noted->blind, fails || (has_cause && look_knows_damage(node->cluster)));
 	note(sim, &noted->broken, has_cause && look_lacks_entries(node->cluster));
 	note(sim, &noted->harmed, schedule_damaged(node) || schedule_flawed(node));

@@ -91,6 +91,8 @@ void excuses_finish(struct sim *sim);
 /* A step of the member is over, or has given an answer; the member is about to die. */
 void excuses_look(struct node *node);
 void excuses_dies(struct node *node);
+/* An outage has made one of its reads fail. Until then, the outage has hidden nothing from it. */
+void excuses_meets_outage(const struct node *node);
 /* Its disk is damaged or replaced, and may have lost the entries up to this one. */
 void excuses_lose(struct node *node, uint64_t entry);
 
