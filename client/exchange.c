@@ -75,9 +75,9 @@ void exchanges_settle(struct client *client)
 		unripen(exchange);
 		if (exchange->kind->message != NULL)
 			tell_messages(exchange);
+		unripen(exchange); /* a message may have broken it */
 		if (!exchange->closed || exchange->denial.place != NULL || !denial_settle(exchange))
 			continue;
-		unripen(exchange); /* a message may have broken it */
 		exchange->closed = false;
 		if (exchange->outcome.error == -EREMCHG)
 			binding_refused(client);
