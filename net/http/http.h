@@ -35,7 +35,7 @@ void http_stop(struct http *http, void (*stopped)(void *arg), void *arg);
 /* Ends the leases of workers and consumers, and appends them to the buffer. Call it after the server has
  * stopped, and just before the service stops: the leader then reserves their records for 3 s. */
 void http_leave(struct http *http, struct buffer *leases);
-/* Closes the server's libuv handles. The server must have stopped and left, or never have been used. NULL is allowed. */
+/* Closes the server's libuv handles. It must have stopped and left, or never have been used. NULL is allowed. */
 void http_close(struct http *http);
 /* Frees the server, once the loop has run the close callbacks of its handles. NULL is allowed. */
 void http_free(struct http *http);
