@@ -2,8 +2,11 @@ uv_dep = dependency('libuv')
 
 # The core of libraft alone, from its static library: it needs neither libuv nor lz4. Other versions are refused, for
 # the shims at its boundary are those of this one.
-raft_dep = cc.find_library('raft', static: true, has_headers: 'raft.h')
-if cc.compute_int('RAFT_VERSION_NUMBER', prefix: '#include <raft.h>', guess: 2201) != 2201
+raft_module = dependency('raft', method: 'pkg-config', version: '=0.22.1', include_type: 'system',
+  not_found_message: 'dev/deps run installs libraft, or says how to build it')
+raft_dep = declare_dependency(dependencies: [raft_module.partial_dependency(compile_args: true),
+  cc.find_library('raft', static: true, dirs: raft_module.get_variable('libdir'))])
+if cc.compute_int('RAFT_VERSION_NUMBER', prefix: '#include <raft.h>', dependencies: raft_dep, guess: 2201) != 2201
   error('libraft 0.22.1 is needed (dev/deps installs it)')
 endif
 
