@@ -65,12 +65,24 @@ class Test(Scripts):
     def test_a_failure_is_counted(self):
         self.assertEqual(self.run_test("false"), (1, "0 passed, 1 failed"))
 
+    def test_it_keeps_what_dev_run_has_compiled_and_prints_the_time(self):
+        self.fake("dev/deps", '[ "$1" = --check ] && exit 1; echo missing: kcat')
+        (self.folder / "one.c").write_text("int main(void) { return 0; }\n")
+        (self.folder / "meson_options.txt").write_text("option('tests', type: 'boolean')\n")
+        (self.folder / "meson.build").write_text(
+            "project('one', 'c')\none = executable('one', 'one.c')\nif get_option('tests')\ntest('one', one)\nendif\n")
+        done, _ = self.run_there("sh", "-c", "meson setup -Dtests=false build && ninja -C build")
+        self.assertIn("Compiling", done.stdout)
+        done, _ = self.run_there("dev/test")
+        self.assertNotIn("Compiling", done.stdout)
+        self.assertRegex(done.stdout, r"(?s)^missing: kcat\n.*\n\d+ s, and \d+ s of processor.*\n1 passed, 0 failed\n$")
+
 
 class Deps(Scripts):
     def install(self, failures):
         """On a Debian 13 that lacks meson and npm's packages, where each download fails so many times."""
         flaky = f'[ "$(grep -cxF -- "$(tail -n 1 calls)" calls)" -gt {failures} ]'
-        self.fake("bin/dpkg-query", 'case "$*" in *" meson") ;; *) echo ii 0.22.1 ;; esac')
+        self.fake("bin/dpkg-query", 'shift 3; printf "ii %s\\n" "$@" | grep -vx "ii meson"')
         for name, script in ("apt-get", flaky), ("npm", flaky), ("sleep", ""):
             self.fake("bin/" + name, script)
         (self.folder / "release").write_text("ID=debian\nVERSION_CODENAME=trixie\n")
