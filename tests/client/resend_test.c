@@ -140,7 +140,7 @@ static void a_patient_append_after_a_long_pause_does_not_rely_on_the_old_session
 {
 	const struct service_patience patience = {SERVICE_NEVER};
 	struct far_append append;
-	if (getenv("CLOG_SOAK") == NULL)
+	if (getenv("CLOG_THOROUGH") == NULL && getenv("CLOG_SOAK") == NULL)
 		skip();
 	far_reopen_client(world, 3, SHORT_MS);
 	append_patiently(&append, &patience, "before");

@@ -1,7 +1,7 @@
 """Programs that append."""
 
 from cases import APPEND, BYTES, case, lines, one, pieces, refused, without_effect
-from member import soak
+from effort import thorough
 
 one("bash",
     'echo "$T" >> mnt/append',
@@ -246,7 +246,7 @@ def tar(place):
 
 @case("fio", "`fio --rw=write --filename=mnt/append --create_on_open=1`, by psync and libaio", APPEND, "one record per block")
 def fio(place):
-    for engine in ("psync", "libaio") + (("io_uring",) if soak() else ()):
+    for engine in ("psync", "libaio") + (("io_uring",) if thorough() else ()):
         begin = place.begin()
         pattern = (place.token + engine[0]).encode() * 200
         place.shell(f"fio --name=x --filename=mnt/append --rw=write --bs=1k --size=20k --ioengine={engine} --iodepth=4 "

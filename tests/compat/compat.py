@@ -25,6 +25,7 @@ import reading  # noqa: E402,F401
 import trimming  # noqa: E402,F401
 import watching  # noqa: E402,F401
 from cases import APPEND, BYTES, CASES, GROW, KEYS, READ, TRIM, WATCH  # noqa: E402
+from effort import in_turn  # noqa: E402
 from place import Ledger, Place, Shown  # noqa: E402
 from users import write  # noqa: E402
 from wait import until  # noqa: E402
@@ -34,7 +35,7 @@ PART_SIZE = 16 << 20
 
 
 class Compatibility(cluster.ClusterTest):
-    """All cases, at both mounts."""
+    """All cases, at one of the mounts; at both when thorough."""
 
     limit_s = 280
 
@@ -56,8 +57,8 @@ class Compatibility(cluster.ClusterTest):
 
     def places(self, phase):
         """A place for each case of a phase and each mount."""
-        for role, at in (("the leader", self.leader), ("a follower", self.follower)):
-            for case in CASES:
+        for turn, (role, at) in enumerate((("the leader", self.leader), ("a follower", self.follower))):
+            for case in in_turn(CASES, turn, 2):
                 if case.phase == phase and (phase == APPEND or os.environ.get("CLOG_CASE", "") in str(case)):
                     yield case, Place(self, self.shown[at.name], self.plain, f"{case}, at {role}", self.count)
                     self.count += 1

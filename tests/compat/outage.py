@@ -6,7 +6,6 @@ import os
 import signal
 import subprocess
 import sys
-import unittest
 from concurrent.futures import ThreadPoolExecutor
 
 HERE = os.path.dirname(os.path.abspath(__file__))
@@ -15,6 +14,7 @@ sys.path.insert(0, os.path.join(HERE, "..", "system/lib"))
 import cluster  # noqa: E402
 import kernel  # noqa: E402
 import member  # noqa: E402
+from effort import thorough_only  # noqa: E402
 from member import read  # noqa: E402
 from users import outcome, write  # noqa: E402
 from wait import until  # noqa: E402
@@ -115,7 +115,7 @@ class Outage(cluster.ClusterTest):
         for text in (b"killed mnt", b"killed far", b"timed"):
             self.assertLessEqual(stream.count(text), 1, text)
 
-    @unittest.skipUnless(member.soak(), "takes a minute")
+    @thorough_only("takes a minute")
     def test_a_full_buffer_refuses_the_rest_and_leaves_the_mount_readable(self):
         records = [b"%04d" % number * 250_000 for number in range(360)]  # the queue takes 67, the buffer 268
         for other in self.members[1:]:
@@ -131,7 +131,7 @@ class Outage(cluster.ClusterTest):
         self.assertEqual(sorted(self.record(offset)[:4] for offset in range(self.next())),
                          [record[:4] for record, failed in zip(records, refused) if not failed])
 
-    @unittest.skipUnless(member.soak(), "takes a minute")
+    @thorough_only("takes a minute")
     def test_a_mount_without_servers_waits_until_they_return_or_it_stops(self):
         self.mount_far("far", *OPTIONS)
         stopped = self.mount_far("stopped", *OPTIONS)

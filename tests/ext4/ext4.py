@@ -34,6 +34,7 @@ import unit_user  # noqa: E402
 import watching  # noqa: E402,F401
 from caller_setting import KNOWS_NAMES, ROOT, SEES_FILES, UNSEEN  # noqa: E402
 from cases import ASPECTS, CASES, OLD, differences  # noqa: E402
+from effort import thorough  # noqa: E402
 from keys_folder import Keys  # noqa: E402
 from remote_mount import RemoteMount  # noqa: E402
 from run import Run  # noqa: E402
@@ -235,7 +236,7 @@ class HandOver(Comparison, cluster.ClusterTest):
     election_ms = None
 
     def takes(self, case):
-        return super().takes(case) and case.pauses()
+        return super().takes(case) and case.pauses() and (thorough() or case.shell.endswith("bash"))
 
     def at_pause(self, number):
         for one in self.members:

@@ -266,7 +266,9 @@ def main():
              "read": one.read, "probe": one.probe, "tail": one.tail, "trim": one.trim}
     while not one.stopping():
         works[kind]()
-        if log.endswith("/quiet"):
+        if os.path.exists(os.path.dirname(stop) + "/starting"):
+            one.pause(0.3)
+        elif log.endswith("/quiet"):
             one.pause(0.05)
 
 

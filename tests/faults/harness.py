@@ -16,6 +16,8 @@ import time
 import nemesis
 from machine import Machine, run, until
 
+from effort import spare_allocations  # machine has put it on the search path
+
 DISK_SIZE = 1 << 30
 SPACE = "/mnt"  # a disk in memory goes there, in the test's own namespace
 
@@ -159,6 +161,7 @@ def parser(description, faults):
 
 def enter(arguments, **streams):
     """Starts a script in namespaces of its own, and gives the process. A signal ends both it and the caller."""
+    spare_allocations()
     child = subprocess.Popen(["unshare", "--mount", "--net", "--pid", "--fork", "--kill-child", "--mount-proc",
                               sys.executable, "-B", *arguments, "--inside"], **streams)
 

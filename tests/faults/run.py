@@ -83,6 +83,7 @@ class Harness(harness.Harness):
         """The cluster and its clients, all of which have begun."""
         since = time.monotonic_ns()
         self.start_members()
+        os.mkdir(f"{self.folder}/starting")  # clients go slowly meanwhile, which leaves the processors to those that start
         for machine in self.machines:
             self.add_clients(machine)
         for i in range(self.options.writers):
@@ -105,6 +106,7 @@ class Harness(harness.Harness):
         self.threads.begin()
         if self.kafka:
             self.kafka.begin()
+        os.rmdir(f"{self.folder}/starting")
         self.say(f"{self.options.members} members, {len(self.clients)} clients")
 
     def before_fault(self, kind):

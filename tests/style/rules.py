@@ -2,6 +2,7 @@
 
 import ast
 import collections
+import functools
 import os
 import re
 
@@ -157,6 +158,7 @@ def folder_of(room):
     return FOLDERS.get(room, room)
 
 
+@functools.cache
 def room_of(path):
     for room, folder in FOLDERS.items():
         if path.startswith(folder + "/"):
@@ -345,7 +347,7 @@ def python_sleep(path, text):
     except SyntaxError as error:
         yield error.lineno or 1, f"this is not Python: {error.msg}"
         return
-    for node in ast.walk(tree):
+    for node in ast.walk(tree) if "sleep" in text else ():
         if isinstance(node, ast.Call):
             name = getattr(node.func, "attr", getattr(node.func, "id", None))
             if name == "sleep":

@@ -46,10 +46,14 @@ def objects(build, module):
 def uses(files):
     """{source: {other source: the symbols that it takes from there}}"""
     homes, wanted = {}, {}
+    listing = subprocess.run(['nm', '--extern-only', '--portability', '--print-file-name', *files.values()],
+                             check=True, capture_output=True, text=True).stdout
+    symbols = collections.defaultdict(list)
+    for line in listing.splitlines():
+        path, _, row = line.rpartition(': ')
+        symbols[path].append(row.split()[:2])
     for source, path in files.items():
-        listing = subprocess.run(['nm', '--extern-only', '--portability', path], check=True, capture_output=True,
-                                 text=True).stdout
-        rows = [line.split()[:2] for line in listing.splitlines()]
+        rows = symbols[path]
         homes.update((name, source) for name, kind in rows if kind != 'U' and not name.startswith('__'))
         wanted[source] = [name for name, kind in rows if kind == 'U']
     graph = {source: collections.defaultdict(list) for source in files}

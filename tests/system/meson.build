@@ -186,6 +186,7 @@ folders = {
     'sending': 120,
     'several_mounts': 120,
     'shell_habits': 120,
+    'splicing': 120,
     'stream_inode': 120,
     'unseen_callers': 180,
     'watched_logs': 120,
@@ -249,8 +250,9 @@ quick = ['first_use', 'lines', 'quorum', 'restart', 'full_disk', 'mount_workers'
 slow = ['refusals', 'kafka_failover', 'dashboard', 'dashboard_queues', 'dashboard_views', 'dashboard_waiting',
   'hostile_peers', 'slow_links', 'memory_full', 'handover_state', 'backup_gaps', 'browser',
   'grpc_cpp', 'compaction_disks']
-longest = ['kill_under_load', 'kafka_wire', 'local', 'watchers', 'noticed', 'mount_readers', 'clog_readers', 'dashboard',
-  'backup_gaps', 'hostile_peers'] # they begin first
+longest = ['kill_under_load', 'full_disk', 'compaction_disks', 'mount_locks', 'key_outages', 'dashboard', 'backup_gaps',
+  'hostile_peers'] # they begin early
+# These begin first, since later they would have to wait for all that run.
 alone = ['trips', # each step waits until all its processes sleep, which takes long beside other tests
   'memory_full'] # a member must serve 7,000 connections within the deadline of an append
 # Keys, locks and jobs. clogd is the unit's user in these (lib/caller_setting.py), and root in the others.
@@ -265,11 +267,11 @@ foreach name, timeout_s : timeouts
     depends: [clog, expired, client_drive, libclog, page_size, kafka_tables],
     suite: ['system'] + (name in quick ? [] : ['long']) + (name in slow ? ['slow'] : [])
       + (name in callers ? ['callers'] : []),
-    timeout: 2 * timeout_s, priority: name in longest + alone ? 1 : 0, is_parallel: name not in alone)
+    timeout: 2 * timeout_s, priority: name in alone ? 3 : (name in longest).to_int(), is_parallel: name not in alone)
 endforeach
 foreach name : ['first_use', 'mount_parts', 'odd_calls', 'undecided']
   test(name + '_other_log', python, args: ['-B', script_files[name], clogd], env: {'CLOG_TEST_LOG': 'orders'},
-    suite: ['system', 'long', 'variants'], depends: clog, timeout: 2 * timeouts[name])
+    suite: ['system', 'variants', 'slow'], depends: clog, timeout: 2 * timeouts[name])
 endforeach
 # What runs in a further setting: of each script these tests, or all.
 settings = {
@@ -323,10 +325,13 @@ settings = {
     'watchers': ['Unprivileged', 'Restarts.test_watchers_outlast_kills'],
   },
 }
+# dev/test runs only these in their further settings.
+always_varied = ['callers', 'first_use', 'keys_closes', 'permissions', 'shell_habits']
 foreach setting, scripts : settings
   foreach name, tests : scripts
     test(name + '_' + (setting == 'unit' ? 'unit_user' : setting), python, args: ['-B', script_files[name], clogd, tests],
-      env: {'CLOG_TEST_SETTING': setting}, suite: ['system', 'long', 'variants'] + (name in callers ? ['callers'] : []),
+      env: {'CLOG_TEST_SETTING': setting},
+      suite: ['system', 'variants', name in always_varied ? 'long' : 'slow'] + (name in callers ? ['callers'] : []),
       depends: clog, timeout: 2 * timeouts[name])
   endforeach
 endforeach
@@ -336,4 +341,3 @@ foreach name, tests : {'lock': 'WithoutFaults', 'lock_faults': 'Faults', 'lock_s
     suite: ['system'] + (name == 'lock' ? ['long', 'callers'] : ['slow']), timeout: 900, priority: 1)
 endforeach
 test('containers', python, args: ['-B', files('daemon/containers.py'), clogd], depends: clog, suite: ['system', 'long'], timeout: 240)
-test('splicing', python, args: ['-B', files('mount/splicing.py'), clogd], suite: ['system', 'long'], depends: clog, timeout: 240)

@@ -7,15 +7,15 @@ import re
 import shutil
 import subprocess
 import threading
-import unittest
 
 import search_path  # noqa: F401
 import cluster
 from compacted import CompactedTest, rot
-from member import main, read, soak
+from effort import thorough_only
+from member import main, read
 from wait import until
 
-long_test = unittest.skipUnless(soak(), "it is a rarer case")
+long_test = thorough_only("it is a rarer case")
 
 
 def large(mark):

@@ -3,13 +3,13 @@ settings there are."""
 
 import os
 import shutil
-import unittest
 
 import grpc
 
 import search_path  # noqa: F401
 from backup import BackupTest
-from member import main, read, soak
+from effort import thorough_only
+from member import main, read
 from service_tables import LOG_FLAGS, READER_FLAGS, table
 from stubs import Client, clog_pb2
 
@@ -83,7 +83,7 @@ class Settings(BackupTest):
         self.check({"jobs": settings(2)} |
                    {f"jobs@{number}": dict([row]) for number, row in enumerate(settings(3).items(), 1)})
 
-    @unittest.skipUnless(soak(), "it is a rarer case")
+    @thorough_only("it is a rarer case")
     def test_the_default_log(self):
         self.check({"log": settings(2)})
 

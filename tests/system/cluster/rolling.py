@@ -5,12 +5,13 @@ import os
 import time
 
 import search_path  # noqa: F401
-from member import main, read, soak
+from effort import by_effort
+from member import main, read
 from wait import until
 from writing import WritingTest
 
 
-HANDOVERS = 200 if soak() else 12
+HANDOVERS = by_effort(6, 12, 200)
 
 
 class Rolling(WritingTest):

@@ -3,12 +3,12 @@
 import json
 import os
 import subprocess
-import unittest
 from typing import BinaryIO
 
 import search_path  # noqa: F401
 from cluster import PORT, ClusterTest, clog
-from member import Member, main, mounts, read, soak
+from effort import thorough_only
+from member import Member, main, mounts, read
 from wait import until
 
 GRPC = 8400
@@ -83,7 +83,7 @@ class SlowLinks(ClusterTest):
         ports = [line.split()[3].split(":")[1] for line in lines if f"pid={member.process.pid}," in line]
         return "{ " + ", ".join(ports) + " }"
 
-    @unittest.skipUnless(soak(), "tests/cluster has this case, too")
+    @thorough_only("tests/cluster has this case, too")
     def test_from_the_leader(self) -> None:
         files = self.consume(self.members[2].mount)
         self.narrow(f"ip daddr {self.net}.3 tcp dport {PORT}")
@@ -105,7 +105,7 @@ class SlowLinks(ClusterTest):
         self.assertEqual(read(mount + "/records/0"), LARGE)
         self.expect_kept(files)
 
-    @unittest.skipUnless(soak(), "it takes long")
+    @thorough_only("it takes long")
     def test_a_job_that_takes_longer_to_arrive_than_its_timeout(self) -> None:
         mount = self.client_mount()
         self.shell("cd mnt; mkdir failed log/readers/r;"

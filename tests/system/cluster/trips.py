@@ -3,6 +3,7 @@
 import search_path  # noqa: F401
 import trip_cases
 from cluster import PORT, ClusterTest
+from effort import in_turn
 from lockstep import Lockstep
 from member import main
 from remote_mount import RemoteMount
@@ -32,8 +33,10 @@ class Trips(ClusterTest):
 
     def test_on_mounts(self):
         remote = RemoteMount(self, "--server", self.server, "--tls", self.tls)
-        for case in trip_cases.ON_MOUNTS + trip_cases.LISTINGS:
-            for place, most in zip((*self.members[:2], remote), case.most):
+        for turn, case in enumerate(trip_cases.ON_MOUNTS + trip_cases.LISTINGS):
+            places = list(zip((*self.members[:2], remote), case.most))
+            is_large = case.before in (trip_cases.TEXT, trip_cases.SHORT) or case in trip_cases.LISTINGS
+            for place, most in in_turn(places, turn, 3) if is_large else places:
                 self.assert_trips(case, place.mount, (PORT, GRPC_PORT), most)
 
     def test_of_commands(self):

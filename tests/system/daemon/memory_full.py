@@ -1,6 +1,6 @@
 """With all its limits reached at once, a member stays within the memory that the Helm chart gives it.
 
-TLS and full indexes take a minute to set up, so they need CLOG_SOAK=1. Otherwise the member must leave them room.
+TLS and full indexes take a minute to set up, so they need CLOG_THOROUGH=1. Otherwise the member must leave them room.
 """
 
 import contextlib
@@ -18,14 +18,15 @@ import cluster
 import http2
 from crowd import (GREETING, GRPC_PORT, HOST, HTTP_PORT, KAFKA_PORT, LARGE, LISTENERS, CrowdTest, http_request,
                    kafka_frame, large, reading_requests, status_mib)
+from effort import thorough
 from http_client import Door, client_context
 from kafka_raw import batch, produce_request, record
-from member import main, soak
+from member import main
 from wait import until
 
 VALUES = pathlib.Path(__file__).parents[3] / "deploy/helm/values.yaml"
 CONNECTIONS = {KAFKA_PORT: 4096, GRPC_PORT: 2048, HTTP_PORT: 1024}
-SOAK_MIB = 256  # what TLS and the indexes add
+THOROUGH_MIB = 256  # what TLS and the indexes add
 CALLS = 13  # on each connection of gRPC: more than 24,576 in all
 
 
@@ -41,7 +42,7 @@ class Full(CrowdTest):
 
     def setUp(self) -> None:
         super().setUp()
-        if soak():
+        if thorough():
             self.use_tls()
         self.member.start()
         self.append_large(20)
@@ -77,7 +78,7 @@ class Full(CrowdTest):
                 client.sendall(data)
 
     def test_the_peak_is_below_the_chart_s_limit(self) -> None:
-        if soak():
+        if thorough():
             self.fill_indexes()
         self.fill_copies()
         self.tell("the mount's copies")
@@ -99,7 +100,7 @@ class Full(CrowdTest):
         self.append_and_read_at_once(kafka[70:], grpc[48:], http[16:])
         limit = re.search(r"limits: \{memory: (\d+)Mi\}", VALUES.read_text())
         assert limit
-        self.assert_peak(int(limit[1]) - (0 if soak() else SOAK_MIB))
+        self.assert_peak(int(limit[1]) - (0 if thorough() else THOROUGH_MIB))
         self.disconnect()
         self.assert_same(Door(f"{HOST}:{HTTP_PORT}", self.tls, 60).get("/v1/records/7").body, large(7), "afterwards")
 

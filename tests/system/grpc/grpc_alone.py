@@ -12,6 +12,7 @@ from grpc import StatusCode
 import search_path  # noqa: F401
 import stubs
 from cluster import clog
+from effort import by_effort
 from member import MemberTest, main, read
 from stubs import Client, request
 from users import ELSEWHERE, STRANGER
@@ -102,7 +103,7 @@ class Alone(MemberTest):
         self.assertEqual(read(self.member.path("log/next")), b"1\n")
 
     def test_a_stream_of_records_is_acknowledged_in_its_order(self):
-        count = 20000
+        count = by_effort(5000, 20000)
         answers = self.client.produce_all(request(b"record %d" % i) for i in range(count))
         self.assertEqual([answer.offset for answer in answers], list(range(count)))
         followed = self.client.follow(0)

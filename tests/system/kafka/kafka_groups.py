@@ -4,7 +4,6 @@ import logging
 import os
 import select
 import subprocess
-import unittest
 
 import confluent_kafka
 import kafka
@@ -14,10 +13,11 @@ from kafka.protocol.group import HeartbeatRequest, JoinGroupRequest, LeaveGroupR
 
 import search_path  # noqa: F401
 from cluster import ClusterTest, clog
+from effort import thorough_only
 from full_disk import fill
 from kafka_raw import ADDRESS, PORT, Raw
 from kafka_tables import ask
-from member import MemberTest, holds, main, read, root_only, soak
+from member import MemberTest, holds, main, read, root_only
 from users import STRANGER
 from wait import until
 
@@ -187,7 +187,7 @@ class Alone(MemberTest, Steps):
         self.assertEqual(group.offset(), (-1, 0))
         self.assertEqual((Group(self, "own").commit(1), Group(self, "own").delete()), ([0], NOT_FOUND))
 
-    @unittest.skipUnless(soak(), "it creates thousands of logs")
+    @thorough_only("it creates thousands of logs")
     def test_commits_span_entries_and_end_at_the_limit_on_readers(self):
         self.fill_topic(3000, 1)
         for name in "abc":

@@ -11,6 +11,7 @@ import cluster
 import member
 import users
 from caller_setting import UNSEEN, by_setting
+from effort import thorough
 from handover import RESENDS
 from keeper import ENDED, KeptMember
 from keys_folder import Keys
@@ -379,7 +380,7 @@ class AtAFollower(cluster.ClusterTest, Uses):
         leader = self.leading()
         follower, third = (one for one in self.members if one is not leader)
         self.try_all(follower.mount, leader.mount)
-        if soak():  # each waits 10 s for a leader
+        if thorough():  # each waits 10 s for a leader
             leader.kill()
             third.kill()
             for log in "values", "jobs":

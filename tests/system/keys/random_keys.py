@@ -23,6 +23,7 @@ import sys
 import search_path  # noqa: F401
 import member
 from caller_setting import SEES_FILES
+from effort import by_effort, thorough
 from handover import RESENDS
 from http_client import Door
 from keeper import KeptMember
@@ -300,14 +301,19 @@ class RandomKeys(ModelTest):
         seed = int(os.environ.get("CLOG_SEED", random.randrange(1 << 32)))
         print(f"CLOG_SEED={seed}", flush=True)
         chance, happened, number = random.Random(seed), collections.Counter(), 0
-        while number < ROUNDS * (20 if member.soak() else 1) or not all(happened[one] for one in MUST_HAPPEN):
+        rounds = by_effort(ROUNDS // 6, ROUNDS, 20 * ROUNDS)
+        while number < rounds or not all(happened[one] for one in MUST_HAPPEN):
             self.assertLess(number, 40 * ROUNDS, [one for one in MUST_HAPPEN if not happened[one]])
             drop, number = number % 4 == 3, number + 1
-            if failure := self.play(drop, plan(chance, drop, happened)):
+            steps = plan(chance, drop, planned := collections.Counter())
+            if number > rounds and not thorough() and all(happened[one] or not planned[one] for one in MUST_HAPPEN):
+                continue  # it has none of the steps that are still missing
+            happened.update(planned)
+            if failure := self.play(drop, steps):
                 place = f"round {number} of seed {seed}, in {'a drop folder' if drop else 'a compacted log'}"
                 print(f"{place}:\n{failure[1]}", flush=True)
                 self.fail(f"{place}, shrunk:\n{self.shrink(drop, *failure)}")
-        print(f"{number} rounds of {STEPS} steps:", ", ".join(f"{happened[one]} {one}" for one in MUST_HAPPEN))
+        print(f"{number} rounds planned, of {STEPS} steps:", ", ".join(f"{happened[one]} {one}" for one in MUST_HAPPEN))
 
 
 class Sequences(ModelTest):

@@ -7,12 +7,12 @@ import json
 import os
 import random
 import subprocess
-import unittest
 
 import search_path  # noqa: F401
 import member
 import users
 import watched_places
+from effort import thorough_only
 from handover import RESENDS
 from member import read, soak
 from users import write
@@ -259,7 +259,7 @@ class Limits(Keys, watched_places.AtAMember):
         self.expect("modify", "delete 0", "delete " + watched)
         self.assertEqual([set(file.take()) for file in files], [{"gone"}, {"modify"}])
 
-    @unittest.skipUnless(soak(), "it takes a million keys")
+    @thorough_only("it takes a million keys")
     def test_keys_that_cannot_be_listed_get_their_events_from_all_records(self):
         self.begin(*map(str, range(INDEX_KEYS_MAX + 1)))
         with self.away():

@@ -13,9 +13,11 @@ Members have small segments, which spares the disk most of its work. They have s
 CLOG_SOAK=1, on a filesystem of their own, and in a script that ends with main(real_segments=True).
 """
 
+import atexit
 import contextlib
 import ctypes
 import errno
+import functools
 import glob
 import os
 import re
@@ -31,23 +33,25 @@ import other_names
 import pid_namespace
 import unit_user
 from caller_setting import RENAMED, UNSEEN
+from effort import soak, spare_allocations
 from wait import STRETCH_MAX, Deadline, stretched, until
 
 SEGMENT_VARIABLE, SMALL_SEGMENT_MIB = "CLOG_TEST_SEGMENT_MIB", 8
+MNT_DETACH = 2
 LOG = os.environ.get("CLOG_TEST_LOG", "log")
 default_only = unittest.skipIf(LOG != "log", "it would notice the bind mount of CLOG_TEST_LOG")
-# Only for scripts that dev/test runs as root, too.
+# Only for scripts that meson.build runs as root, too.
 root_only = unittest.skipIf(unit_user.WANTED, "it would notice the user or the options of the unit")
-
-
-def soak():
-    """True when the tests shall take longer and find more."""
-    return os.environ.get("CLOG_SOAK") == "1"
 
 
 def sanitized():
     """True when the clogd under test is built with AddressSanitizer, which keeps freed memory for a while."""
-    return b"__asan_init" in read(os.environ["CLOGD"])
+    return has_sanitizer(os.environ["CLOGD"])
+
+
+@functools.cache
+def has_sanitizer(program):
+    return b"__asan_init" in read(program)
 
 
 def mounts(folder):
@@ -89,6 +93,14 @@ def await_events(process):
         until(lambda: not any(map(is_writing, glob.glob(f"/proc/{process.pid}/task/*/stat"))), 60, "events are written")
 
 
+@functools.cache
+def shared_copy(path):
+    """One copy of a program for all members of a script. They cannot link to the build's, since they change its owner."""
+    folder = tempfile.mkdtemp(prefix="clog-program.")
+    atexit.register(shutil.rmtree, folder, ignore_errors=True)
+    return shutil.copy(path, folder)
+
+
 def launching(command, unseen):
     """A context that gives the command to start: with `unseen`, in a PID namespace of its own."""
     assert unit_user.WANTED or not unseen, "in the setting root, a test has no mount namespace of its own"
@@ -118,7 +130,9 @@ class Member:
         if not unit_user.WANTED:
             return path
         copy = os.path.join(self.folder, os.path.basename(path))
-        return copy if os.path.exists(copy) else shutil.copy(path, copy)
+        if not os.path.exists(copy):
+            os.link(shared_copy(path), copy)
+        return copy
 
     def path(self, *names):
         """A path in the mount."""
@@ -234,7 +248,7 @@ class Member:
             self.process.wait(20)
         self.said = self.told()
         for place in mounts_below(self.folder):
-            subprocess.run(["umount", "-l", place], timeout=20, check=False)
+            ctypes.CDLL(None).umount2(os.fsencode(place), MNT_DETACH)
         if mounts_below(self.folder):
             raise AssertionError(f"{mounts_below(self.folder)} cannot be unmounted")
         self.unguard()
@@ -401,6 +415,7 @@ def main(real_segments=False):
         sys.exit("say which clogd to test: as the first argument, or as CLOGD in the environment")
     if not real_segments and not soak():
         os.environ[SEGMENT_VARIABLE] = str(SMALL_SEGMENT_MIB)
+    spare_allocations()
     signal.signal(signal.SIGTERM, lambda *_: sys.exit("ended from outside"))
     for number in (signal.SIGHUP, signal.SIGINT, signal.SIGQUIT):
         if signal.getsignal(number) == signal.SIG_IGN:  # as under nohup; unlike that, a handler is not inherited

@@ -4,6 +4,7 @@ import os
 import time
 
 STRETCH_MAX = 15
+PAUSE_MIN_S, PAUSE_MAX_S = 0.005, 0.05
 
 
 def stretched(seconds):
@@ -33,4 +34,5 @@ def until(condition, seconds=20, what=""):
             return value
         if deadline.passed():
             raise AssertionError(f"waited {deadline.seconds:.0f} s in vain: {what() if callable(what) else what or condition}")
-        time.sleep(0.005)
+        # A long wait asks less often, and so takes at most an eighth longer.
+        time.sleep(min(max((time.monotonic() - deadline.begin) / 8, PAUSE_MIN_S), PAUSE_MAX_S))

@@ -1,7 +1,7 @@
 """A reader as a lock across machines, at three members, with and without faults.
 
 Every job appends its name to a journal ten times a second. Two jobs have overlapped if a name comes back after
-another one. CLOG_SOAK=1 adds random faults for three minutes, or for CLOG_SECONDS; CLOG_SEED repeats them."""
+another one. CLOG_THOROUGH=1 adds random faults for three minutes, or for CLOG_SECONDS; CLOG_SEED repeats them."""
 
 import contextlib
 import errno
@@ -14,7 +14,6 @@ import sys
 import tempfile
 import threading
 import time
-import unittest
 from concurrent.futures import ThreadPoolExecutor
 
 import search_path  # noqa: F401
@@ -22,6 +21,7 @@ import kernel
 import member
 import unit_user
 from apart import NET, ApartTest
+from effort import thorough_only  # noqa: E402
 from member import read
 from remote_mount import RemoteMount
 from users import outcome, write
@@ -385,7 +385,7 @@ class SaferForms(LockTest):
                 tokens.add(token)
         return len(tokens)
 
-    @unittest.skipUnless(member.soak(), "CLOG_SOAK=1 runs it")
+    @thorough_only("it takes three minutes")
     def test_random_faults(self):
         """Each form has a lock of its own. A plain job may overlap only after a fault of its own mount."""
         seed = int(os.environ.get("CLOG_SEED", random.randrange(1 << 32)))

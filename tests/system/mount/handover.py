@@ -14,12 +14,13 @@ import threading
 import search_path  # noqa: F401
 import kernel
 import member
+from effort import by_effort
 from keeper import ENDED, KeptMember
 from wait import until
 from writing import WritingTest
 
-TIMES = 100 if member.soak() else 20  # that the program is replaced
-CRASHES = 50 if member.soak() else 10
+TIMES = by_effort(7, 20, 100)  # that the program is replaced
+CRASHES = by_effort(4, 10, 50)
 RESENDS = kernel.RELEASE >= (6, 9)  # it sends again what was not answered, so the mount outlives a crash
 
 NGINX = """

@@ -6,9 +6,10 @@ import threading
 
 import search_path  # noqa: F401
 import member
+from effort import by_effort
 
 SHELLS = 16
-RECORDS = 3000 if member.soak() else 1000
+RECORDS = by_effort(300, 1000, 3000)
 
 # Every other shell opens anew for each record, as `echo >>` does; the others keep one descriptor. The tail of a record
 # depends on its number, so that a record that lost or took bytes does not look like a whole one.

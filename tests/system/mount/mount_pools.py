@@ -5,11 +5,11 @@ import os
 import resource
 import signal
 import subprocess
-import unittest
 
 import search_path  # noqa: F401
 import member
 from cluster import ClusterTest
+from effort import thorough_only
 from handover import RESENDS
 from keeper import KeptMember
 from member import read
@@ -208,7 +208,7 @@ class BelowAClogMount(Alone):
 class OpenFiles(Alone):
     limit_s = 180
 
-    @unittest.skipUnless(member.soak(), "opens 262,144 files")
+    @thorough_only("opens 262,144 files")
     def test_open_files(self):
         self.check("mount_files", "opener('log/follow')", 262144, errno.ENFILE, "log/follow", "at most 262,144")
 

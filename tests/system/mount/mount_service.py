@@ -18,6 +18,7 @@ import search_path  # noqa: F401
 import cluster
 import kernel
 import unit_user
+from effort import thorough
 from handover import RESENDS
 from keeper import ENDED, KeptMember
 from member import MemberTest, main, mounts, read, root_only, soak
@@ -324,7 +325,7 @@ class Service(Served):
             reader.kill()
             if RESENDS:
                 reader.wait(20)
-            if soak():
+            if thorough():
                 until(lambda: "event=server_lost" in far.told(), 40, "the first attempt has failed")
             self.member.start()
             self.assert_told(far, "event=mount_continued" if RESENDS else "event=mount_not_continued")

@@ -21,6 +21,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import search_path  # noqa: F401
 import member
+from effort import by_effort
 from users import ELSEWHERE, STRANGER
 
 LIBC = ctypes.CDLL(None, use_errno=True)
@@ -165,7 +166,7 @@ class RandomCalls(member.MemberTest):
     def play(self, names, rounds):
         """Gives how often each call has ended in which way."""
         chance, outcomes = random.Random(self.seed), collections.Counter()
-        for number in range(rounds * (20 if member.soak() else 1)):
+        for number in range(by_effort(3, rounds, 20 * rounds)):
             children = []
             cap = "cap=1MiB" if number % 2 else ""  # most commits then fail
             self.shell(f"echo age=1d {cap} | tee mnt/cfg/retention > mnt/drop/retention")

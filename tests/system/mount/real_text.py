@@ -7,8 +7,9 @@ import random
 
 import search_path  # noqa: F401
 import member
+from effort import by_effort
 
-SIZE = (300 if member.soak() else 100) * 1_000_000  # bytes at least
+SIZE = by_effort(30, 100, 300) * 1_000_000  # bytes at least
 SAMPLES = 1000
 SEED = 20240607
 

@@ -14,6 +14,7 @@ import cluster
 import member
 import unit_user
 import users
+from effort import thorough
 from handover import RESENDS
 from keeper import KeptMember
 from member import read, root_only, soak
@@ -194,7 +195,7 @@ class Events(Watching):
         self.start()
         kept = self.watch("since/now")
         with open(self.member.path("append"), "wb", buffering=0) as append:
-            for number in range(1100 if soak() else 40):
+            for number in range(1100 if thorough() else 40):
                 append.write(b"x")
                 os.stat(self.member.path(f"log/since/@{4_000_000_000 + number}"))
             self.assert_woken(kept, self.watch("since/0"))

@@ -16,6 +16,7 @@ from grpc import StatusCode
 import search_path  # noqa: F401
 from clog_logs import Record
 from cluster import clog
+from effort import thorough
 from grpc_readers import Subscription, code, named
 from member import main
 from served import ServedTest
@@ -194,7 +195,7 @@ class Work(WorkTest):
         self.members[0].kill()
         self.assertEqual([lib.clog_worker_release(one), take(one), lib.clog_worker_working(one),
                           lib.clog_worker_ok(one), take(two)], [0, (b"0", 1), 0, 0, (b"1", 1)])
-        if os.environ.get("CLOG_SOAK"):
+        if thorough():
             self.members[0].launch()
             self.wait_for_voters(3)
             hung = self.leading().process

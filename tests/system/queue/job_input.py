@@ -11,7 +11,8 @@ import search_path  # noqa: F401
 import input_ways
 import kernel
 from clog_exec import HAS_INPUT_FS, PLAIN, USER, ExecTest, write
-from member import main, read, soak
+from effort import by_effort
+from member import main, read
 from remote_mount import RemoteMount
 from users import outcome
 from wait import until
@@ -19,7 +20,7 @@ from wait import until
 RECORD = b"".join(b"%d\n" % number for number in range(2000))
 HANDLER = f"exec {sys.executable} -IS {os.path.abspath(input_ways.__file__)} record"
 WAYS = "read", "send", "pread", "stat", "end", "map", "reopen", "reopen_map", "cat"
-ROUNDS = 1000 if soak() else 100
+ROUNDS = by_effort(30, 100, 1000)
 ADVICE = b"may have corrupted its input; use 'touch /dev/stdin'"
 
 

@@ -23,7 +23,7 @@ from wait import until
 # What leaves a child behind that has the take open, and ends when the test closes descriptor 9.
 LINGER = "/usr/bin/setsid -f sh -c 'read never <&9'"
 # Since Linux 6.15 any process can learn another one's exit status.
-SHOWS_STATUS = tuple(map(int, re.findall(r"\d+", os.uname().release)[:2])) >= (6, 15)
+SHOWS_STATUS = kernel.RELEASE >= (6, 15)
 SEES_STATUS = SHOWS_STATUS or not unit_user.WANTED  # of a handler that still has its input when it exits
 BLOCKING_LOOPS = """const fs = require('fs');
 async function work() { for (;;) {

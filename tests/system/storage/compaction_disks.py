@@ -3,17 +3,17 @@
 import errno
 import json
 import os
-import unittest
 
 import search_path  # noqa: F401
 from backup import AllInterfacesTest
 from compacted import CompactedTest, rot
+from effort import thorough_only
 from full_disk import MIB, fill, mount
 from http_client import Door
-from member import main, read, soak
+from member import main, read
 from wait import until
 
-long_test = unittest.skipUnless(soak(), "it writes gigabytes, or waits for the leader's next tries")
+long_test = thorough_only("it writes gigabytes, or waits for the leader's next tries")
 VALUE_SIZE = 500_000
 
 

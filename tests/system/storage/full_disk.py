@@ -4,11 +4,11 @@ import contextlib
 import errno
 import os
 import subprocess
-import unittest
 
 import search_path  # noqa: F401
 from cluster import ClusterTest, clog
-from member import MemberTest, main, read, soak
+from effort import thorough_only
+from member import MemberTest, main, read
 from wait import until
 
 MIB = 1 << 20
@@ -143,7 +143,7 @@ class Btrfs(FullDisk):
             fill(self.member.data + "/other", bytes(size))
             subprocess.run(["sync", "-f", self.member.data], check=True, timeout=60)
 
-    @unittest.skipUnless(soak(), "it is slow on Btrfs")
+    @thorough_only("it is slow on Btrfs")
     def test_dead_segments_behind_live_ones_return(self):
         super().test_dead_segments_behind_live_ones_return()
 
@@ -221,9 +221,11 @@ class OneFullDisk(ClusterTest):
         self.children[0].wait()
         self.assertEqual(set(map(int, read(got).split())), set(range(self.RECORDS)))
 
+    @thorough_only("it differs from test_take only in the file")
     def test_follow(self):
         self.consume("cat follow 2> /dev/null")
 
+    @thorough_only("it differs from test_take only in the file")
     def test_pending(self):
         self.consume("while { cat && echo ok >&0; } <> pending || test -e lag; do :; done 2> /dev/null")
 

@@ -9,10 +9,11 @@ import sys
 import search_path  # noqa: F401
 import member
 import text
+from effort import by_effort
 from history import KILLED, History, Load
 from wait import until
 
-CRASHES = 60 if member.soak() else 20
+CRASHES = by_effort(8, 20, 60)
 SEED = int(os.environ.get("CLOG_SEED", "20240607"))
 
 TEXT = os.path.join(os.path.dirname(os.path.abspath(__file__)), "text.py")
@@ -73,7 +74,7 @@ class KillUnderLoad(member.MemberTest):
             file.write("0")
         digest = hashlib.sha256()
         for _ in range(CRASHES // 4):
-            wanted = written + moments.randrange(1, 120_000_000)
+            wanted = written + moments.randrange(1, by_effort(30_000_000, 120_000_000))
             writer = self.spawn([sys.executable, "-B", TEXT, self.member.path("log/lines"), acknowledged, str(written)])
             until(lambda: self.size() >= wanted, seconds=60, what=f"{wanted} bytes are in the log")
             self.assertIsNone(writer.poll(), "failed before the kill")
