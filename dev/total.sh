@@ -6,7 +6,7 @@ usual_seed=20261218
 output=$(mktemp)
 # The outermost command repeats the end of each failure's log at its own end, since that may be all that CI keeps.
 export TOTAL_FAILURES=${TOTAL_FAILURES:-$output.failures}
-trap 'rm -f "$output" "$output.failures"' EXIT
+trap 'rm -rf "$output" "$output".{failures,steps}' EXIT
 
 # total_note TITLE: notes the failures in the last command's output, unless it is such a command itself.
 total_note() {

@@ -11,4 +11,6 @@ test('from_source', find_program('/usr/bin/python3'), args: ['-B', files('from_s
   timeout: 1800, priority: 1)
 test('version', find_program('/usr/bin/python3'), args: ['-B', files('version.py'), meson.project_version(), clogd],
   suite: 'package', depends: clog, timeout: 120)
-test('gate', find_program('/usr/bin/python3'), args: ['-B', files('gate.py')], suite: ['package', 'long'], timeout: 120)
+foreach name : ['gate', 'other_systems', 'release_check']
+  test(name, find_program('/usr/bin/python3'), args: ['-B', files(name + '.py')], suite: ['package', 'long'], timeout: 120)
+endforeach

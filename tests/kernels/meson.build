@@ -1,0 +1,79 @@
+# What dev/soak kernels runs in QEMU. A second of processor time here takes half a minute there, so these are chosen cases.
+#
+# A row has a system test's script, its cases (or all), and optionally its setting. A case that expects something else before some
+# version of Linux is listed under the newest of our kernels that is older than that. listed.py finds those that are forgotten.
+everywhere = [
+  ['shell_habits', []],
+  ['odd_calls', []],
+  ['splicing', []],
+  ['local_mounts', []],
+  ['clog_exec', ['Exec.test_words_do_not_change_stdin', 'Exec.test_the_run_that_counts_has_the_whole_record_after_any_word']],
+  ['job_input', ['Exec.test_a_shells_word_leaves_the_position_alone']],
+  ['keys_closes', ['Shells']],
+  ['mount_jobs', ['Waiting.test_a_failed_handlers_child_does_not_keep_the_record']],
+  ['mount_keys', ['Restarts.test_a_crash_fails_open_files_and_leaves_the_old_value']],
+  ['mount_service', ['Service.test_after_a_crash_the_mount_waits_for_a_server_and_goes_on'], 'unit'],
+  ['watchers', ['Restarts.test_watchers_outlast_kills'], 'unit'],
+]
+# Every close reaches clogd, and before 5.14 even root cannot tell which is the last.
+before_5_16 = [
+  ['following', ['Following']],
+  ['key_requests', []],
+  ['keys_closes', ['Shells'], 'root'],
+  ['odd_writes', []],
+  ['shell_habits', [], 'root'],
+]
+# A handler's stdin is a plain file at first, and before 6.2 the mount cannot count a caller's descriptors.
+before_6_6 = [
+  ['exec_input', []],
+  ['keys_closes', ['Kills']],
+]
+# From 6.9 on a mount outlives a crash. Both sides run, since this machine's kernel shows only one.
+crashes = [
+  ['handover', ['Crash']],
+  ['mount_locks', ['OtherFiles.test_they_outlast_a_crash', 'InACluster.test_a_lock_outlasts_a_crash_of_its_member']],
+  ['mount_mapped', ['Mapped.test_after_a_crash_it_has_the_pages_that_are_kept']],
+  ['mount_pending', ['Counted.test_the_count_survives_a_crash_under_systemd']],
+  ['mount_queue', ['Continuing.test_so_does_a_crash_under_systemd']],
+  ['mount_readers', ['Continuing']],
+  ['random_keys', ['Sequences.test_the_close_of_a_child_does_not_use_up_the_error_of_a_crash']],
+  ['stream_inode', ['StreamInode.test_so_does_a_crash_under_systemd']],
+  ['watched_keys', ['AtAMember.test_after_a_crash_removals_may_have_no_name']],
+  ['watched_logs', ['AtAMember.test_after_a_crash_the_stand_in_reports_changes'], 'unit'],
+]
+# These expect the same of all kernels, but rely on their page cache, inotify, locks, signals or /proc. They run on the oldest.
+oldest = [
+  ['first_use', [], 'unit'],
+  ['handover', ['Programs']],
+  ['interrupts', [], 'unit'],
+  ['key_versions', []],
+  ['keys_closes', ['Removals', 'Renames', 'Rights', 'Editors']],
+  ['keys_closes', ['Shells', 'Kills'], 'unseen'],
+  ['mount_jobs', []],
+  ['mount_locks', ['AtAMember']],
+  ['mount_mapped', []],
+  ['mount_queue', ['Take', 'Pending']],
+  ['mount_readers', ['Reading']],
+  ['sending', []],
+  ['shell_habits', [], 'unseen'],
+  ['stream_inode', []],
+  ['watched_logs', ['AtAMember'], 'unit'],
+  ['watchers', ['Unprivileged'], 'unit'],
+]
+
+listed = []
+foreach suite, rows : {
+  'linux-5.10': everywhere + before_5_16 + before_6_6,
+  'linux-6.1': everywhere + before_6_6 + crashes,
+  'linux-6.12': everywhere + crashes,
+  'linux-oldest': oldest,
+}
+  foreach row : rows
+    setting = row.get(2, '')
+    test('_'.join([row[0], row[1].get(0, 'all').split('.')[0]] + (setting == '' ? [] : [setting]) + [suite]), python,
+      args: ['-B', script_files[row[0]], clogd, row[1]], env: {'CLOG_TEST_SETTING': setting}, depends: clog,
+      suite: [suite, 'kernels', 'slow'], timeout: 2 * timeouts[row[0]])
+    listed += ' '.join([row[0]] + row[1])
+  endforeach
+endforeach
+test('kernels_listed', python, args: ['-B', files('listed.py'), listed], suite: 'style')
