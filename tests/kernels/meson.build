@@ -34,6 +34,7 @@ crashes = [
   ['mount_locks', ['OtherFiles.test_they_outlast_a_crash', 'InACluster.test_a_lock_outlasts_a_crash_of_its_member']],
   ['mount_mapped', ['Mapped.test_after_a_crash_it_has_the_pages_that_are_kept']],
   ['mount_pending', ['Counted.test_the_count_survives_a_crash_under_systemd']],
+  ['mount_pools', ['Pools.test_texts']],
   ['mount_queue', ['Continuing.test_so_does_a_crash_under_systemd']],
   ['mount_readers', ['Continuing']],
   ['random_keys', ['Sequences.test_the_close_of_a_child_does_not_use_up_the_error_of_a_crash']],
@@ -76,4 +77,6 @@ foreach suite, rows : {
     listed += ' '.join([row[0]] + row[1])
   endforeach
 endforeach
+test('ext4_root_linux-5.10', python, args: ['-B', files('../ext4/ext4.py'), clogd, 'Plain'], env: {'CLOG_TEST_SETTING': 'root'},
+  depends: clog, suite: ['linux-5.10', 'kernels', 'slow'], timeout: 600)
 test('kernels_listed', python, args: ['-B', files('listed.py'), listed], suite: 'style')
