@@ -7,7 +7,6 @@ everywhere = [
   ['odd_calls', []],
   ['splicing', []],
   ['local_mounts', []],
-  ['clog_exec', ['Exec.test_words_do_not_change_stdin', 'Exec.test_the_run_that_counts_has_the_whole_record_after_any_word']],
   ['job_input', ['Exec.test_a_shells_word_leaves_the_position_alone']],
   ['keys_closes', ['Shells']],
   ['mount_jobs', ['Waiting.test_a_failed_handlers_child_does_not_keep_the_record']],
@@ -23,8 +22,9 @@ before_5_16 = [
   ['odd_writes', []],
   ['shell_habits', [], 'root'],
 ]
-# A handler's stdin is a plain file at first, and before 6.2 the mount cannot count a caller's descriptors.
+# A handler's stdin is a plain file at first, inotify may miss splice(2), and before 6.2 the mount cannot count a caller's descriptors.
 before_6_6 = [
+  ['clog_exec', []],
   ['exec_input', []],
   ['keys_closes', ['Kills']],
 ]
@@ -66,7 +66,7 @@ listed = []
 foreach suite, rows : {
   'linux-5.10': everywhere + before_5_16 + before_6_6,
   'linux-6.1': everywhere + before_6_6 + crashes,
-  'linux-6.12': everywhere + crashes,
+  'linux-6.12': everywhere + crashes + [['clog_exec', ['Exec.test_words_do_not_change_stdin']]],
   'linux-oldest': oldest,
 }
   foreach row : rows
