@@ -68,7 +68,7 @@ foreach place : ['raft/core', 'raft/core_order', 'raft/shim', 'raft/shim_core', 
   test('cluster_' + name, executable('cluster_test_' + name, paths.parent(place) / 'test_' + name + '.c', include_directories: root,
     link_with: [core_host_lib, cluster_mutants_lib], c_args: simulated,
     dependencies: [raft_dep, log_dep, service_dep, cmocka_dep, test_allocation_dep]),
-    suite: 'cluster')
+    suite: ['cluster', 'core'])
 endforeach
 
 # The machine and its commands, without a member around them.

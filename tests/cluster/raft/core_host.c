@@ -1,6 +1,7 @@
 #include "tests/cluster/raft/core_host.h"
 
 #include "cluster/machine/configuration.h"
+#include "cluster/raft/shim.h"
 
 #include <raft.h>
 #include <setjmp.h>
@@ -364,4 +365,10 @@ struct message core_vote_result(uint64_t from, uint64_t term, bool pre, bool gra
 	                        .from = from,
 	                        .term = term,
 	                        .vote_result = {.granted = granted, .pre = pre}};
+}
+
+bool core_host_without(unsigned shim)
+{
+	shims_off = shim;
+	return getenv("CLOG_TEST_LIBRAFT_ASSERTS") == NULL;
 }

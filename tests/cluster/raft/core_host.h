@@ -80,4 +80,7 @@ struct message core_install(uint64_t from, uint64_t term, uint64_t entry, uint64
 struct message core_vote(uint64_t from, uint64_t term, uint64_t last_entry, uint64_t last_term, bool pre);
 struct message core_vote_result(uint64_t from, uint64_t term, bool pre, bool granted);
 
+/* Turns a shim off, and returns whether to play a scene so. Not on a libraft with assertions, which would end the test. */
+bool core_host_without(unsigned shim);
+
 #endif

@@ -63,8 +63,8 @@ static void s1_an_answer_to_an_older_term_is_no_copy_of_the_log(void **state)
 {
 	const struct message late[] = {core_append(1, 3, 0, 0, 1, 0), core_install(1, 3, 50, 2)};
 	for (unsigned i = 0; i < 2; i++) {
-		shims_off = SHIM_1;
-		assert_int_equal(commit_by_answer_to(&late[i]), 3);
+		if (core_host_without(SHIM_1))
+			assert_int_equal(commit_by_answer_to(&late[i]), 3);
 		shims_off = 0;
 		assert_int_equal(commit_by_answer_to(&late[i]), 1);
 	}
@@ -111,9 +111,10 @@ static unsigned others_after_a_configuration_amid_entries(bool *settled_early)
 static void s2_a_configuration_amid_entries_is_committed_and_undone_with_its_own(void **state)
 {
 	bool settled_early;
-	shims_off = SHIM_2;
-	assert_int_equal(others_after_a_configuration_amid_entries(&settled_early), 3);
-	assert_true(settled_early);
+	if (core_host_without(SHIM_2)) {
+		assert_int_equal(others_after_a_configuration_amid_entries(&settled_early), 3);
+		assert_true(settled_early);
+	}
 	shims_off = 0;
 	assert_int_equal(others_after_a_configuration_amid_entries(&settled_early), 2);
 	assert_false(settled_early);
@@ -142,8 +143,8 @@ static unsigned others_after_two_configurations(void)
 
 static void s2_a_second_configuration_is_undone_to_the_first(void **state)
 {
-	shims_off = SHIM_2;
-	assert_int_equal(others_after_two_configurations(), 2);
+	if (core_host_without(SHIM_2))
+		assert_int_equal(others_after_two_configurations(), 2);
 	shims_off = 0;
 	assert_int_equal(others_after_two_configurations(), 3);
 }
@@ -193,8 +194,8 @@ static uint64_t last_after_a_late_rejection(void)
 
 static void s3_a_late_rejection_does_not_cut_a_follower_off(void **state)
 {
-	shims_off = SHIM_3;
-	assert_int_equal(last_after_a_late_rejection(), 3);
+	if (core_host_without(SHIM_3))
+		assert_int_equal(last_after_a_late_rejection(), 3);
 	shims_off = 0;
 	assert_int_equal(last_after_a_late_rejection(), 4);
 }
@@ -229,8 +230,8 @@ static unsigned spins(void)
 
 static void s4_a_leader_with_a_spare_does_not_spin(void **state)
 {
-	shims_off = SHIM_4;
-	assert_in_range(spins(), 50, 100);
+	if (core_host_without(SHIM_4))
+		assert_in_range(spins(), 50, 100);
 	shims_off = 0;
 	assert_int_equal(spins(), 0);
 }
@@ -269,8 +270,8 @@ static struct message answer_to_entries_below_the_base(void)
 
 static void s5_what_is_committed_and_trimmed_is_not_rejected(void **state)
 {
-	shims_off = SHIM_5;
-	assert_int_equal(answer_to_entries_below_the_base().append_result.rejected, 2);
+	if (core_host_without(SHIM_5))
+		assert_int_equal(answer_to_entries_below_the_base().append_result.rejected, 2);
 	shims_off = 0;
 	struct message answer = answer_to_entries_below_the_base();
 	assert_int_equal(answer.append_result.rejected, 0);
@@ -282,21 +283,22 @@ static void s5_a_log_is_not_begun_again_below_its_base(void **state)
 {
 	struct core_host host;
 	struct raft_entry entries[16] = {{0}};
-	void *batch;
 	struct raft_message message = {.type = RAFT_APPEND_ENTRIES, .server_id = 2, .server_address = "-"};
-	struct raft_event event = {.type = RAFT_RECEIVE, .receive.message = &message};
 	struct raft_update update;
 	open_trimmed(&host);
-	batch = raft_malloc(1);
+	void *batch = raft_malloc(1);
 	for (unsigned i = 0; i < 2; i++)
 		entries[i] = (struct raft_entry){
 			.term = 1 + i, .type = RAFT_COMMAND, .buf = {.base = batch, .len = 1}, .batch = batch};
 	message.append_entries = (struct raft_append_entries){.term = 2, .entries = entries, .n_entries = 2};
-	event.time = host.now_ms;
-	assert_int_equal(raft_step(&host.core->raft, &event, &update), 0);
-	assert_true(update.flags & (RAFT_UPDATE_ENTRIES));
-	assert_int_equal(update.entries.index, 1);
-	assert_int_equal(update.entries.n, 6);
+	struct raft_event event = {.time = host.now_ms, .type = RAFT_RECEIVE, .receive.message = &message};
+	if (core_host_without(SHIM_5)) {
+		assert_int_equal(raft_step(&host.core->raft, &event, &update), 0);
+		assert_true(update.flags & (RAFT_UPDATE_ENTRIES));
+		assert_int_equal(update.entries.index, 1);
+		assert_int_equal(update.entries.n, 6);
+	}
+	shims_off = 0;
 	raft_free(batch);
 	core_host_finish(&host);
 
@@ -338,8 +340,8 @@ static bool elects(void)
 
 static void s6_who_has_the_longer_log_learns_of_the_newer_term(void **state)
 {
-	shims_off = SHIM_6;
-	assert_false(elects());
+	if (core_host_without(SHIM_6))
+		assert_false(elects());
 	shims_off = 0;
 	assert_true(elects());
 }
@@ -363,8 +365,8 @@ static uint64_t term_after_a_late_vote(void)
 
 static void s7_a_late_vote_does_not_unseat_a_leader(void **state)
 {
-	shims_off = SHIM_7;
-	assert_int_equal(term_after_a_late_vote(), 8);
+	if (core_host_without(SHIM_7))
+		assert_int_equal(term_after_a_late_vote(), 8);
 	shims_off = 0;
 	assert_int_equal(term_after_a_late_vote(), 7);
 }
@@ -405,8 +407,8 @@ static bool votes_after_its_leader_died(void)
 
 static void s10_a_follower_that_cannot_stand_votes_for_who_can(void **state)
 {
-	shims_off = SHIM_10;
-	assert_false(votes_after_its_leader_died());
+	if (core_host_without(SHIM_10))
+		assert_false(votes_after_its_leader_died());
 	shims_off = 0;
 	assert_true(votes_after_its_leader_died());
 }
@@ -429,9 +431,8 @@ static bool votes(uint64_t id, const char *configuration)
 
 static void s11_who_is_no_voter_votes_as_it_may_be_one_by_now(void **state)
 {
-	shims_off = SHIM_11;
-	assert_false(votes(1, "bvv"));
-	assert_false(votes(4, "vvv"));
+	if (core_host_without(SHIM_11))
+		assert_false(votes(1, "bvv") || votes(4, "vvv"));
 	shims_off = 0;
 	assert_true(votes(1, "bvv"));
 	assert_true(votes(4, "vvv"));
@@ -469,9 +470,10 @@ static uint64_t term_after_losing(bool transferred)
 
 static void s13_a_candidate_that_has_lost_asks_before_it_raises_the_term(void **state)
 {
-	shims_off = SHIM_13;
-	assert_int_equal(term_after_losing(false), 6);
-	assert_int_equal(term_after_losing(true), 6);
+	if (core_host_without(SHIM_13)) {
+		assert_int_equal(term_after_losing(false), 6);
+		assert_int_equal(term_after_losing(true), 6);
+	}
 	shims_off = 0;
 	assert_int_equal(term_after_losing(false), 4);
 	assert_int_equal(term_after_losing(true), 4);
