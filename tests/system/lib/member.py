@@ -33,7 +33,7 @@ import other_names
 import pid_namespace
 import unit_user
 from caller_setting import RENAMED, UNSEEN
-from effort import soak, spare_allocations
+from effort import soak, spare_allocations, thorough
 from wait import STRETCH_MAX, Deadline, stretched, until
 
 SEGMENT_VARIABLE, SMALL_SEGMENT_MIB = "CLOG_TEST_SEGMENT_MIB", 8
@@ -272,7 +272,7 @@ class MemberTest(unittest.TestCase):
         self.late = False
         self.members = []
         self.children = []
-        self.limit_s *= 5 if soak() else 2
+        self.limit_s *= 5 if thorough() else 2
         self.over = threading.Event()
         threading.Thread(target=self.enforce_limit, daemon=True).start()
         self.addCleanup(self.end)

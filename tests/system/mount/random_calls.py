@@ -21,7 +21,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import search_path  # noqa: F401
 import member
-from effort import by_effort
+from effort import thorough
 from users import ELSEWHERE, STRANGER
 
 LIBC = ctypes.CDLL(None, use_errno=True)
@@ -163,10 +163,12 @@ class RandomCalls(member.MemberTest):
         self.member.start()
         self.shell("cd mnt; mkdir cfg drop jobs jobs/readers/r; echo 1 > cfg/compact; echo 1 > cfg/expire_keys")
 
-    def play(self, names, rounds):
-        """Gives how often each call has ended in which way."""
+    def play(self, names, rounds, *expected):
+        """The expected outcomes must happen. Unless the test is thorough, it ends once they have, after a hand-over."""
         chance, outcomes = random.Random(self.seed), collections.Counter()
-        for number in range(by_effort(3, rounds, 20 * rounds)):
+        for number in range(rounds * (20 if member.soak() else 1)):
+            if number >= 3 and not thorough() and all(outcomes[one] for one in expected):
+                break
             children = []
             cap = "cap=1MiB" if number % 2 else ""  # most commits then fail
             self.shell(f"echo age=1d {cap} | tee mnt/cfg/retention > mnt/drop/retention")
@@ -185,22 +187,19 @@ class RandomCalls(member.MemberTest):
             self.assertIsNone(self.member.process.poll())
             self.shell("echo alive >> mnt/append; for log in cfg drop; do cat mnt/$log/next > mnt/$log/first; done")
         self.assertEqual(self.member.stop(), 0)
-        return outcomes
-
-    def assert_happened(self, outcomes, *expected):
         self.assertEqual([one for one in expected if not outcomes[one]], [], outcomes)
 
     def test_on_keys(self):
-        self.assert_happened(self.play("keys", 9), "fsync", "fsync EMSGSIZE", "rename", "flock", "unlink", "reopen")
+        self.play("keys", 9, "fsync", "fsync EMSGSIZE", "rename", "flock", "unlink", "reopen")
 
     def test_on_keys_with_conditions(self):
-        self.assert_happened(self.play("conditions", 6), "fsync", "open EEXIST", "rename", "flock")
+        self.play("conditions", 6, "fsync", "open EEXIST", "rename", "flock")
 
     def test_in_a_drop_folder(self):
-        self.assert_happened(self.play("drop", 6), "fsync", "rename", "write EMSGSIZE")
+        self.play("drop", 6, "fsync", "rename", "write EMSGSIZE")
 
     def test_on_all_files(self):
-        self.assert_happened(self.play("all", 12), "write", "write EINVAL", "read", "folder", "flock")
+        self.play("all", 12, "write", "write EINVAL", "read", "folder", "flock")
 
 
 if __name__ == "__main__":
