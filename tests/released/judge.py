@@ -11,7 +11,7 @@ import sys
 import tomllib
 
 KINDS = "a corrected wrong result", "an addition", "a test of internals"
-Row = collections.namedtuple("Row", "tests case fails_with kind reason")
+Row = collections.namedtuple("Row", "tests case fails_with kind reason races", defaults=[False])
 
 
 def parse(text):
@@ -20,7 +20,7 @@ def parse(text):
     if document:
         raise ValueError(f"expected only [[exception]], but found {list(document)}")
     for row in rows:
-        if not all(row) or row.kind not in KINDS or not re.fullmatch(r"\w+\.test\w*", row.case):
+        if not all(row[:-1]) or row.kind not in KINDS or not re.fullmatch(r"\w+\.test\w*", row.case):
             raise ValueError(f"invalid {row}: expected no empty field, a case Class.test, and a kind among {KINDS}")
     return rows
 
@@ -43,7 +43,7 @@ def faults(rows, status, report):
     return ([f"no exception covers {failure.splitlines()[0]}" for failure in failures
              if not any(covers(row, failure) for row in rows)] +
             [f"stale exception: {row.case} did not fail with '{row.fails_with}'" for row in rows
-             if not any(covers(row, failure) for failure in failures)])
+             if not row.races and not any(covers(row, failure) for failure in failures)])
 
 
 def main(name, *command):

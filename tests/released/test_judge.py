@@ -16,11 +16,11 @@ reason = "why"
 LISTED = "self.assertEqual(1, 2)"
 
 
-def faults(a, ab="pass"):
+def faults(a, ab="pass", listed=LIST):
     script = (f"import atexit, os, unittest\nclass Old(unittest.TestCase):\n def test_a(self):\n  {a}\n"
               f" def test_ab(self):\n  {ab}\nunittest.main(verbosity=2)")
     done = subprocess.run([sys.executable, "-c", script], capture_output=True, text=True, check=False)
-    return [" ".join(fault.split()[:2]) for fault in judge.faults(judge.parse(LIST), done.returncode, done.stderr)]
+    return [" ".join(fault.split()[:2]) for fault in judge.faults(judge.parse(listed), done.returncode, done.stderr)]
 
 
 class Judge(unittest.TestCase):
@@ -30,6 +30,10 @@ class Judge(unittest.TestCase):
     def test_a_case_that_does_not_fail_is_stale(self):
         for body in "pass", "self.skipTest('')":
             self.assertEqual(faults(body), ["stale exception:"])
+
+    def test_a_case_that_races_may_pass_but_not_fail_in_another_way(self):
+        self.assertEqual([faults(body, listed=LIST + "races = true") for body in ("pass", LISTED, "1 / 0")],
+                         [[], [], ["no exception"]])
 
     def test_other_failures_count(self):
         self.assertEqual(faults(LISTED, LISTED), ["no exception"])

@@ -53,9 +53,9 @@ class Later(Mounts):
     def due(self, offset):
         return os.getxattr(self.at(f"log/records/{offset}"), "user.clog.header.clog.due").decode()
 
-    def waiting(self):
-        """Offset, attempts, cause and reason of each row."""
-        text = read(self.path("waiting")).decode()
+    def waiting(self, suffix=""):
+        """Offset, attempts, cause and reason of each row. A row may end with the suffix."""
+        text = read(self.path("waiting")).decode().replace(suffix + "\n", "\n", 1)
         rows = re.findall(r'^offset=(\d+) attempts=(\d+) next=\S+ why=(\w+)(?: reason="(.*)")?$', text, re.M)
         self.assertEqual(len(rows), text.count("\n"), text)
         return [(int(offset), int(attempts), why, reason) for offset, attempts, why, reason in rows]
@@ -187,7 +187,8 @@ class Continuing(Later):
 
     def test_waiting_lists_the_first_4096(self):
         self.run_program([clog(), "append", "--lines", "--header", "clog.due=1h"], feed=b"job\n" * 4100)
-        self.assertEqual([row[0] for row in self.waiting()], list(range(4096)))
+        until(lambda: read(self.path("waiting")).endswith(b" omitted=4\n"), what="the jobs are counted")
+        self.assertEqual([row[0] for row in self.waiting(" omitted=4")], list(range(4096)))
 
 
 @member.default_only
