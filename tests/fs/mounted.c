@@ -18,6 +18,7 @@
 #include <sys/mman.h>
 #include <sys/mount.h>
 #include <sys/stat.h>
+#include <sys/utsname.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -377,6 +378,8 @@ void assert_text(struct mounted *m, const char *name, const char *text)
 	assert_string_equal(found, text);
 }
 
+#define FROM_CLOSE 0x80 /* added to the errno in a writer's exit status */
+
 void writer_start(struct writer *writer, struct mounted *m, const char *name, int flags, const char *text)
 {
 	const char *path = at(m, name);
@@ -391,13 +394,27 @@ void writer_start(struct writer *writer, struct mounted *m, const char *name, in
 		_exit(errno);
 	if (write(fd, text, strlen(text)) != (ssize_t)strlen(text))
 		_exit(errno);
-	_exit(close(fd) == 0 ? 0 : errno);
+	_exit(close(fd) == 0 ? 0 : FROM_CLOSE + errno);
 }
 
-int writer_join(struct writer *writer)
+static int writer_status(struct writer *writer)
 {
 	int status;
 	assert_int_equal(waitpid(writer->pid, &status, 0), writer->pid);
 	assert_true(WIFEXITED(status));
 	return WEXITSTATUS(status);
+}
+
+int writer_join(struct writer *writer)
+{
+	return writer_status(writer) & ~FROM_CLOSE;
+}
+
+int writer_join_at_unmount(struct writer *writer)
+{
+	struct utsname system;
+	assert_int_equal(uname(&system), 0);
+	const int status = writer_status(writer);
+	const bool found_it_gone = status == FROM_CLOSE + ENOTCONN || status == FROM_CLOSE + ECONNABORTED;
+	return found_it_gone && strverscmp(system.release, "5.16") < 0 ? 0 : status & ~FROM_CLOSE;
 }

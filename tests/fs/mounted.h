@@ -81,5 +81,7 @@ struct writer {
 void writer_start(struct writer *writer, struct mounted *m, const char *name, int flags, const char *text);
 /* Waits for its end: 0, or the errno of its write, or of its close. */
 int writer_join(struct writer *writer);
+/* The same where the mount goes after the write. Before Linux 5.16 the close needs the mount, and may find it gone. */
+int writer_join_at_unmount(struct writer *writer);
 
 #endif

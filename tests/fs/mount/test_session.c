@@ -44,7 +44,7 @@ static void an_append_under_way_is_answered_before_the_mount_goes(void **state)
 	assert_true(mounted_is(m));
 	assert_int_equal(waitpid(writer.pid, NULL, WNOHANG), 0);
 	mounted_command(m, 'r');
-	assert_int_equal(writer_join(&writer), 0);
+	assert_int_equal(writer_join_at_unmount(&writer), 0);
 	mounted_expect(m, 'd');
 	mounted_join(m);
 	assert_false(mounted_is(m));
@@ -74,7 +74,7 @@ static void what_comes_while_it_waits_is_refused_and_what_needs_no_service_is_se
 	assert_text(m, "status/health", "ok\n");
 	assert_text(m, "log/first", "0\n");
 	mounted_command(m, 'r');
-	assert_int_equal(writer_join(&writer), 0);
+	assert_int_equal(writer_join_at_unmount(&writer), 0);
 	mounted_expect(m, 'd');
 	mounted_join(m);
 	assert_int_equal(m->fake->count, 2);
