@@ -1,6 +1,7 @@
 """Workers in bash, dash, Python and Node at three members, while workers are killed and stopped and leaders are killed.
 
-CLOG_SOAK=1 goes on for a minute, and CLOG_SECONDS=600 for so long; then members hand over their mounts, too."""
+With CLOG_THOROUGH=1 members hand over their mounts, too. CLOG_SOAK=1 goes on for a minute, and CLOG_SECONDS=600 for
+so long."""
 
 import collections
 import contextlib
@@ -14,6 +15,7 @@ import time
 import search_path  # noqa: F401
 import member
 from cluster import ClusterTest
+from effort import thorough
 from member import read
 from users import outcome, write
 from wait import until
@@ -108,7 +110,7 @@ class Workers(ClusterTest):
         stopped.send_signal(signal.SIGSTOP)
         until(lambda: stopped.pid not in self.holders(reader), 60, "the stopped worker has no record")
         stopped.send_signal(signal.SIGCONT)
-        if SECONDS:
+        if thorough() or SECONDS:
             places[self.busy_worker(chance.choice(readers), workers)][2].hand_over()
         self.busy_worker(chance.choice(readers), workers)
         leader = self.leading()
