@@ -44,7 +44,7 @@ def run(*command):
 def objects(text):
     """Those of a stream of YAML, by kind and name; the namespace is whoever applies them's."""
     found = {}
-    for one in filter(None, yaml.safe_load_all(text)):
+    for one in filter(None, yaml.load_all(text, yaml.CSafeLoader)):
         one["metadata"].pop("namespace", None)
         found[one["kind"], one["metadata"]["name"]] = one
     return found

@@ -19,7 +19,7 @@ CC = sys.argv[1:] or ["cc"]
 PREFIXES = {"CLUSTER": "", "LOG": "/v1/logs/{log}", "READER": "/v1/logs/{log}/readers/{reader}",
             "TOPIC": "/v1/topics/{topic}", "GROUP": "/v1/topics/{topic}/groups/{reader}"}
 Row = collections.namedtuple("Row", "method scope path right body handler query options")
-DESCRIPTION = yaml.safe_load(text("docs/openapi.yaml"))
+DESCRIPTION = yaml.load(text("docs/openapi.yaml"), yaml.CSafeLoader)
 
 
 def table():

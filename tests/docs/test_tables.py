@@ -251,7 +251,7 @@ class Settings(unittest.TestCase):
     def test_each_delivery_setting_is_everywhere(self):
         fields = re.findall(r'\tFIELD\(\w+, "(\w+)".*"(\w+)"', text("service/readers/delivery.h"))
         keys = {json for _, json in fields}
-        schemas = yaml.safe_load(text("docs/openapi.yaml"))["components"]["schemas"]
+        schemas = yaml.load(text("docs/openapi.yaml"), yaml.CSafeLoader)["components"]["schemas"]
         self.assertEqual(set(schemas["Delivery"]["properties"]), keys | {"withheld"})
         for event in "admin_done", "admin_failed":
             row = page("events").split(f"| `{event}` |")[1].split("\n")[0]
@@ -278,7 +278,7 @@ class Interfaces(unittest.TestCase):
             path = re.sub(r"\{\w+\}|\b(?:NAME|KEY|R|N)\b", "*", path.split("?")[0])
             return re.sub(r"^/v1/logs/\*/(?=records|lines|tail|retention)", "/v1/", path)
 
-        paths = yaml.safe_load(text("docs/openapi.yaml"))["paths"]
+        paths = yaml.load(text("docs/openapi.yaml"), yaml.CSafeLoader)["paths"]
         served = {(method.upper(), plain(path)) for path in paths for method in paths[path] if method != "parameters"}
         shown = set()
         for heading, below in {"Requests": "", "Logs": "", "Topics and groups": "", "Readers": "/v1/logs/NAME",

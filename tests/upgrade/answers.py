@@ -21,7 +21,7 @@ SOURCE = released.source(released.LAST)
 
 
 def load(root):
-    return yaml.safe_load(versions.read(root + "/docs/openapi.yaml"))
+    return yaml.load(versions.read(root + "/docs/openapi.yaml"), yaml.CSafeLoader)
 
 
 def objects(description):

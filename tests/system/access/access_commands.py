@@ -408,7 +408,7 @@ class Completeness(unittest.TestCase):
     def test_every_route_of_http_is_asked(self):
         asked = [re.match(r"\w+ [^ ?]+", call)[0] for call in calls_of("http")]
         asked += [call.replace("/logs/LOG/", "/") for call in asked]  # the default log's short paths
-        paths = yaml.safe_load((ROOT / "docs/openapi.yaml").read_text())["paths"]
+        paths = yaml.load((ROOT / "docs/openapi.yaml").read_text(), yaml.CSafeLoader)["paths"]
         routes = [f"{method.upper()} {path}" for path in paths for method in paths[path] if method != "parameters"]
         missing = {route for route in routes
                    if not any(re.fullmatch(re.sub(r"{\w+}", "[^/]+", route), call) for call in asked)}

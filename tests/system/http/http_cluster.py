@@ -77,7 +77,7 @@ class HttpCluster(ClusterTest):
         # Nobody gets nothing but the probes; who has another authority's certificate, no connection.
         stranger = self.door(1, nobody)
         with open(DESCRIPTION, encoding="utf-8") as file:
-            described = yaml.safe_load(file)
+            described = yaml.load(file, yaml.CSafeLoader)
         for path, methods in described["paths"].items():
             if "get" in methods:
                 answer = stranger.get(path.format(offset=0, log="log", reader="r", topic="log", key="k"))

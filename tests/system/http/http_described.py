@@ -82,7 +82,7 @@ class Described(member.MemberTest, Judging):
     def setUp(self):
         super().setUp()
         with open(DESCRIPTION, encoding="utf-8") as file:
-            self.description = yaml.safe_load(file)
+            self.description = yaml.load(file, yaml.CSafeLoader)
 
     def test_answers_are_as_they_are_described(self):
         record = json.dumps({"record": {"value": encode(b"data")}})
