@@ -47,4 +47,4 @@ class Trips(ClusterTest):
 
 
 if __name__ == "__main__":
-    main()
+    main(segment_mib=8)  # the counts are for a text that lies in one segment

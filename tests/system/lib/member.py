@@ -33,10 +33,10 @@ import other_names
 import pid_namespace
 import unit_user
 from caller_setting import RENAMED, UNSEEN
-from effort import soak, spare_allocations, thorough
+from effort import by_effort, soak, spare_allocations, thorough
 from wait import STRETCH_MAX, Deadline, stretched, until
 
-SEGMENT_VARIABLE, SMALL_SEGMENT_MIB = "CLOG_TEST_SEGMENT_MIB", 8
+SEGMENT_VARIABLE, SMALL_SEGMENT_MIB = "CLOG_TEST_SEGMENT_MIB", by_effort(2, 8)
 MNT_DETACH = 2
 LOG = os.environ.get("CLOG_TEST_LOG", "log")
 default_only = unittest.skipIf(LOG != "log", "it would notice the bind mount of CLOG_TEST_LOG")
@@ -407,14 +407,14 @@ def enter_own_network():
     subprocess.run(["ip", "link", "set", "lo", "up"], check=True, timeout=20)
 
 
-def main(real_segments=False):
+def main(real_segments=False, segment_mib=SMALL_SEGMENT_MIB):
     """Runs the tests of a script. The first argument, or CLOGD in the environment, is the clogd to test."""
     if len(sys.argv) > 1 and os.path.isfile(sys.argv[1]):
         os.environ["CLOGD"] = os.path.realpath(sys.argv.pop(1))
     if not os.path.isfile(os.environ.get("CLOGD", "")):
         sys.exit("say which clogd to test: as the first argument, or as CLOGD in the environment")
     if not real_segments and not soak():
-        os.environ[SEGMENT_VARIABLE] = str(SMALL_SEGMENT_MIB)
+        os.environ[SEGMENT_VARIABLE] = str(segment_mib)
     spare_allocations()
     signal.signal(signal.SIGTERM, lambda *_: sys.exit("ended from outside"))
     for number in (signal.SIGHUP, signal.SIGINT, signal.SIGQUIT):

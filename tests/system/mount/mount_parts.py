@@ -238,4 +238,4 @@ class Parts(member.MemberTest):
 
 
 if __name__ == "__main__":
-    member.main()
+    member.main(segment_mib=8)  # a case damages a record in the first segment

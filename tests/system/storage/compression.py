@@ -2,6 +2,7 @@
 
 import errno
 import glob
+import hashlib
 import json
 import mmap
 import os
@@ -11,21 +12,22 @@ import struct
 import search_path  # noqa: F401
 from backup import AllInterfacesTest
 from cluster import clog
+from effort import by_effort
 from full_disk import MIB, fill, mount, write
 from http_client import Door
 from kafka_raw import Raw
-from member import main, mounts, read, soak
+from member import main, mounts, read
 from users import outcome
 from wait import until
 
-SEGMENT = (64 if soak() else 8) * MIB
+SEGMENT = by_effort(4, 8, 64) * MIB
 PLAIN_SEGMENTS = 4
 LINE_SIZE = 1000
 
 
 def lines(first, end):
     """Lines that shrink to about a tenth."""
-    heads = (f"{offset} {random.Random(offset).randbytes(60).hex()} " for offset in range(first, end))
+    heads = (f"{offset} {hashlib.shake_128(b'%d' % offset).hexdigest(60)} " for offset in range(first, end))
     return "".join(head.ljust(LINE_SIZE - 1, ".") + "\n" for head in heads).encode()
 
 
@@ -282,4 +284,4 @@ class Three(Compressing):
 
 
 if __name__ == "__main__":
-    main()
+    main(segment_mib=SEGMENT // MIB)
