@@ -18,6 +18,7 @@ import shutil
 import subprocess
 import sys
 import tempfile
+import zlib
 from concurrent.futures import ThreadPoolExecutor
 
 HERE = os.path.dirname(os.path.abspath(__file__))
@@ -33,8 +34,8 @@ import tools  # noqa: E402,F401
 import unit_user  # noqa: E402
 import watching  # noqa: E402,F401
 from caller_setting import KNOWS_NAMES, ROOT, SEES_FILES, UNSEEN  # noqa: E402
-from cases import ASPECTS, CASES, OLD, differences  # noqa: E402
-from effort import thorough  # noqa: E402
+from cases import ASPECTS, CASES, OLD, SHELLS, differences  # noqa: E402
+from effort import in_turn, thorough  # noqa: E402
 from keys_folder import Keys  # noqa: E402
 from remote_mount import RemoteMount  # noqa: E402
 from run import Run  # noqa: E402
@@ -67,6 +68,13 @@ class Programs:
 
     def named(self, script):
         return re.sub(r"(?<![\w./=-])\w+(?![\w./=-])", lambda word: self.names.get(word[0], word[0]), script)
+
+
+def has_turn(case, examples):
+    """dash and bash run every script, and all shells run the page's examples. At other scripts the rest take turns."""
+    rest = SHELLS[2:]
+    turn = zlib.crc32(case.script.encode())
+    return case.script in examples or case.shell not in rest or case.shell in in_turn(rest, turn, len(rest))
 
 
 def changes(files):
@@ -188,8 +196,9 @@ class Comparison:
         self.make_scratch()
         self.programs = Programs(self.scratch + "/bin", self.renamed)
         cases, listed = [case for case in CASES if self.takes(case) and CHOSEN in str(case)], differences()
-        self.assertTrue(cases)
         examples = {row.example for row in listed}
+        cases = [case for case in cases if CHOSEN or has_turn(case, examples)]
+        self.assertTrue(cases)
         self.assertEqual(examples - {case.script for case in CASES}, set(), "there are no such cases")
         self.assertEqual({case.like for case in CASES} - examples, {None}, "there are no such rows")
         verdicts = [self.judge(*three, listed) for three in zip(cases, self.on_ext4(cases), self.in_keys(cases))]

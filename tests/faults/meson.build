@@ -8,7 +8,7 @@ test('delivery_check', python, args: ['-B', files('test_delivery_check.py')], su
 test('keys_check', python, args: ['-B', files('test_keys_check.py')], suite: 'faults')
 test('mixed_check', python, args: ['-B', files('test_mixed_check.py')], suite: 'faults')
 faults_run = ['-B', files('run.py'), meson.project_build_root(), '--trim']
-test('faults', python, args: [faults_run, '--faults', 'outrun,kill_leader,divide,cut_all_power'], suite: ['faults', 'long'],
+test('faults', python, args: [faults_run, '--faults', 'kill_leader,divide,cut_all_power'], suite: ['faults', 'long'],
   priority: 2, timeout: 400, depends: [clogd, clog, dump_log])
 test('faults_all', python, args: [faults_run, '--kafka'], suite: ['faults', 'slow'], priority: 2, timeout: 800,
   depends: [clogd, clog, dump_log])

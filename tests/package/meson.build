@@ -12,5 +12,6 @@ test('from_source', find_program('/usr/bin/python3'), args: ['-B', files('from_s
 test('version', find_program('/usr/bin/python3'), args: ['-B', files('version.py'), meson.project_version(), clogd],
   suite: 'package', depends: clog, timeout: 120)
 foreach name : ['gate', 'other_systems', 'release_check']
-  test(name, find_program('/usr/bin/python3'), args: ['-B', files(name + '.py')], suite: ['package', 'long'], timeout: 120)
+  test(name, find_program('/usr/bin/python3'), args: ['-B', files(name + '.py')], timeout: 120,
+    suite: ['package', name == 'release_check' ? 'slow' : 'long'])
 endforeach

@@ -13,6 +13,7 @@ from backup_gaps import GapTest, large
 from backup_kept import KeptTest
 from backup_kept import large as large_value
 from compacted import rot
+from effort import by_effort, in_turn
 from member import main, read
 
 HEAD = 32  # bytes before a chunk's contents
@@ -105,8 +106,9 @@ class Repair(RotTest):
         shutil.copytree(self.folder, self.folder + "-whole")
         self.order(8)
         self.assertEqual(sorted(os.listdir(self.folder)), ["backup.lock", "checked", "log", "state", "state.new"])
-        for path in self.pack, *(f"{self.folder}/{name}" for name in ("state", "state.new", "checked")):
-            for number, harm in enumerate(harms):
+        paths = self.pack, *(f"{self.folder}/{name}" for name in ("state", "state.new", "checked"))
+        for turn, path in enumerate(paths):
+            for number, harm in in_turn(enumerate(harms), turn, 3):
                 with self.subTest(path=path, harm=number):
                     shutil.rmtree(self.folder)
                     shutil.copytree(self.folder + "-whole", self.folder)
@@ -156,7 +158,7 @@ class Repair(RotTest):
         flip(self.folder + "/state", 40)
         shutil.copytree(self.folder, self.folder + "-damaged")
         for calls in "/^rename", "/^unlink", "pwrite64", "fsync":
-            for count in range(1, 100):
+            for count in range(1, 100, by_effort(3, 1)):
                 shutil.rmtree(self.folder)
                 shutil.copytree(self.folder + "-damaged", self.folder)
                 if self.traced("-e", f"inject={calls}:signal=KILL:when={count}").returncode == 0:

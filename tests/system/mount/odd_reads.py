@@ -9,6 +9,7 @@ import threading
 
 import search_path  # noqa: F401
 import member
+from effort import by_effort
 from odd import OddCalls
 
 
@@ -76,7 +77,8 @@ class Reads(OddCalls):
         libc.closedir(stream)
 
     def test_a_listing_while_records_come_has_each_once(self):
-        writer = self.spawn(["bash", "-c", "for i in {1..3000}; do echo come; done >> mnt/append"])
+        count = by_effort(1000, 3000)
+        writer = self.spawn(["bash", "-c", f"for i in {{1..{count}}}; do echo come; done >> mnt/append"])
         while writer.poll() is None:
             before = self.next()
             names = os.listdir(self.member.path("records"))
@@ -84,7 +86,7 @@ class Reads(OddCalls):
             self.assertTrue(before <= len(names) <= after)
             self.assertEqual(names, [str(i) for i in range(len(names))])
         self.assertEqual(writer.returncode, 0)
-        self.expected += [b"come\n"] * 3000
+        self.expected += [b"come\n"] * count
 
     def test_a_thousand_handles_are_open_at_once(self):
         soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
@@ -107,7 +109,7 @@ class Reads(OddCalls):
                 os.close(handle)
 
     def test_a_storm_of_opens_and_closes_does_no_harm(self):
-        failures, count = [], 400
+        failures, count = [], by_effort(100, 400)
 
         def storm(number):
             try:
