@@ -165,7 +165,7 @@ class Repair(RotTest):
                     break
                 self.backup()
                 self.assertIn(b"9 records in 2 logs, all whole", self.clog("verify", self.folder))
-            self.assertIn(count, range(2, 99))
+            self.assertIn(count, range(2, 97))
 
     def test_what_the_cluster_has_trimmed_is_reported_by_every_run(self):
         self.clog("--log", "orders", "trim", "3")
