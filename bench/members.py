@@ -54,11 +54,24 @@ def voters(member):
         return 0
 
 
+class MeteredMember(Member):
+    """A member that writes the times of its loop to the file `meter` (meter.c)."""
+
+    def __init__(self, *arguments):
+        super().__init__(*arguments)
+        self.meter = self.folder + "/meter"
+        with open(self.meter, "wb") as file:
+            file.write(bytes(16))
+
+    def command(self):
+        return ["env", f"LD_PRELOAD={program('meter.so')}", f"BENCH_METER={self.meter}", *super().command()]
+
+
 @contextlib.contextmanager
-def cluster(count, doors=False, tls=True, net=None):
+def cluster(count, doors=False, tls=True, net=None, metered=False, more=()):
     """Gives so many members that vote, the first one leading; more than one talk by TLS. With doors each one has
     network doors, under TLS, at its grpc and http, and a client's certificates are in the folder client. With a net of
-    network.delayed the members talk over that link, and so do clients of gRPC."""
+    network.delayed the members talk over that link, and so do clients of gRPC. `more` are further options of clogd."""
     with contextlib.ExitStack() as stack:
         authority = stack.enter_context(tempfile.TemporaryDirectory(prefix="clog-bench."))
         loopback = f"127.{random.randint(1, 254)}.{random.randint(0, 254)}"
@@ -84,7 +97,7 @@ def cluster(count, doors=False, tls=True, net=None):
                 options += ["--grpc", grpc, "--http", http]
             if doors and "--kafka" in say(os.environ["CLOGD"], "--help"):  # an older build may be measured beside it
                 options += ["--kafka", f"{net}.{number}:{KAFKA_PORT}"]
-            member = Member(f"n{number}", *options)
+            member = (MeteredMember if metered else Member)(f"n{number}", *options, *more)
             member.grpc, member.http = grpc, http
             stack.callback(member.close)
             members.append(member)

@@ -24,6 +24,12 @@ class Site:
         self.alone: Any = None
         self.queues: dict[int, Any] = {}
         self.device = self.net = ""
+        self.remark = ""  # A measurement may leave one, to be printed beside its figure.
+        self.missed = False  # It may also declare the target missed, whatever the figure.
+
+    def scaled(self, count: int) -> int:
+        """A count that a row names."""
+        return max(1, int(count * self.scale))
 
     def start(self, count: int = 3, clogd: str = "", **options: Any) -> Any:
         """Starts a cluster, of this build unless another clogd is named, and gives its leader."""
@@ -55,3 +61,4 @@ class Row(NamedTuple):
     measure: Callable[[Site], float]
     baseline: Callable[[Site], float] | None
     has_records: bool = True  # otherwise there is no processor time for each
+    once: bool = False  # It has one turn, because its result is already the worst of many events.

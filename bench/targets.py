@@ -12,10 +12,13 @@ from typing import Any, Callable, Iterator
 
 import compression
 import consumers
+import crowds
 import disk
 import key_writes
 import locks
 import logs
+import long_turns
+import neighbours
 import network
 import peers
 import queues
@@ -354,6 +357,9 @@ def rows() -> Iterator[Row]:
     yield from waiting.rows()
     yield from consumers.rows()
     yield from compression.rows()
+    yield from neighbours.rows()
+    yield from long_turns.rows()
+    yield from crowds.rows()
     for ms in 1, 20:
         for count in 1, 64, 256:
             yield Row(f"net{ms}-{count}", f"an append with {ms} ms between members, {count} writing; a round trip",
@@ -382,13 +388,16 @@ class Turns:
         self.row, self.site = row, site
         self.values: list[float] = []
         self.bases: list[float] = []
+        self.remarks: list[tuple[str, bool]] = []
         self.cpu_s, self.records = 0.0, 0
 
     def measure(self) -> None:
         """clog's half of a turn."""
         members = self.site.members
         records, cpu = next_offset(members[0]), cpu_s(members)
+        self.site.remark, self.site.missed = "", False
         self.values.append(self.row.measure(self.site))
+        self.remarks.append((self.site.remark, self.site.missed))
         self.cpu_s += cpu_s(members) - cpu
         self.records += next_offset(members[0]) - records or records
 
@@ -401,11 +410,13 @@ class Turns:
         ratios = [value / base for value, base in zip(self.values, self.bases)]
         turn = ratios.index(statistics.median_low(ratios))
         ratio, target = round(ratios[turn], 2), self.row.target
-        missed = target and (ratio < float(target[2:]) if target[0] == "≥" else ratio > float(target[2:]))
+        remark, missed = self.remarks[turn]
+        missed |= bool(target) and (ratio < float(target[2:]) if target[0] == "≥" else ratio > float(target[2:]))
         figures = " / ".join(f"{figure:,.{0 if figure >= 100 else 2}f}"
                              for figure in (self.values[turn], self.bases[turn]))
-        return [f"{figures} {self.row.unit}" if self.row.baseline else "",
-                f"**{ratio:.2f}** ({min(ratios):.2f} to {max(ratios):.2f})", target + (", missed" if missed else ""),
+        spread = "" if self.row.once else f" ({min(ratios):.2f} to {max(ratios):.2f})"
+        return ["; ".join(filter(None, (self.row.baseline and f"{figures} {self.row.unit}", remark))),
+                f"**{ratio:.2f}**{spread}", target + (", missed" if missed else ""),
                 f"{self.cpu_s / self.records * 1e6:,.2f}" if self.records and self.row.has_records else ""]
 
 
@@ -425,10 +436,10 @@ def targets(table: Any, wanted: list[Row], builds: list[str], seconds: float, tu
             results = [Turns(row, site) for site in sites]
             steps = [step for result in results for step in (result.measure, result.baseline)]
             try:
-                for turn in range(turns):
+                for turn in range(1 if row.once else turns):
                     for step in steps[::-1] if turn % 2 else steps:
                         step()
-            except (OSError, ValueError, subprocess.SubprocessError) as error:
+            except (AssertionError, OSError, ValueError, subprocess.SubprocessError) as error:
                 failed.append(f"{row.key} failed: {error}")
                 continue
             for result in results:
