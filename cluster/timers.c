@@ -130,6 +130,7 @@ void timers_tick(struct cluster *cluster, uint64_t now_ms)
 	struct due *due = &cluster->due;
 	if (due->check_at == 0 || now_ms < due->check_at)
 		return;
+	progress_ticked(cluster, now_ms - due->check_at);
 	due->check_at = 0;
 	due->repeats = now_ms >= due->repeat_at;
 	if (due->repeats)

@@ -58,6 +58,11 @@ static const struct {
 	[SERVICE_CHECKING] = {"catching_up", false,
                               "this member is alone, and is checking that its --join list is not another cluster",
                               "is starting"},
+	[SERVICE_HELD_UP] =
+		{"stalled", true,
+                 "this member was too busy to answer the other members in time, or did not get a processor; "
+                 "check its load and the event long_turn",
+                 "was too busy to answer in time, or did not get a processor"},
 };
 
 __attribute__((format(printf, 3, 4))) static void say(struct service_health *health, const char *name,
@@ -118,11 +123,15 @@ static void say_away(struct service_health *health, const struct service_state *
 		    state->away, there - majority + 1, there == majority ? "voter fails" : "voters fail");
 }
 
-/* Finds the first voter with a problem. A joining standby counts only while the voters could not spare one. */
+/* Finds the first voter with a problem. A joining standby counts only while the voters could not spare one. A voter
+ * that was held up explains why others have lost contact. */
 static void find_weak(struct service *service, const struct service_member *members, size_t count)
 {
 	service->weak_condition = SERVICE_WELL;
-	for (size_t i = 0; i < count && service->weak_condition == SERVICE_WELL; i++) {
+	for (size_t i = 0; i < count; i++) {
+		if (service->weak_condition != SERVICE_WELL &&
+		    !(service->weak_condition == SERVICE_CUT_OFF && members[i].condition == SERVICE_HELD_UP))
+			continue;
 		if (members[i].role == SERVICE_VOTER ||
 		    (members[i].condition == SERVICE_JOINING && service->voters < SPARING_VOTERS)) {
 			service->weak_condition = members[i].condition;

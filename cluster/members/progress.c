@@ -182,6 +182,27 @@ bool progress_keeps_up(const struct cluster *cluster)
 
 /* ---- Conditions ---- */
 
+void progress_ticked(struct cluster *cluster, uint64_t late_ms)
+{
+	if (late_ms >= cluster->election_ms / 2)
+		cluster->members.progress.held_until_ms = cluster_now(cluster) +
+		                                          (uint64_t)PROGRESS_STALL * cluster->election_ms;
+}
+
+/* Whether this member's loop was held up lately, and it has lost its leader or a member does not hear it. */
+static bool is_held_up(const struct cluster *cluster)
+{
+	const struct machine_members *members = &cluster->machine.members;
+	if (cluster_now(cluster) >= cluster->members.progress.held_until_ms)
+		return false;
+	for (size_t i = 0; i < members->count; i++) {
+		const uint64_t id = members->members[i].id;
+		if (id != cluster->identity.id && peer_heard(cluster, id) && peer_known(cluster, id)->alive.deaf)
+			return true;
+	}
+	return cluster->leader == 0;
+}
+
 /* Whether the leader is going to make the member a voter. */
 static bool awaits_promotion(const struct cluster *cluster, const struct service_member *member)
 {
@@ -204,6 +225,8 @@ enum service_condition progress_condition(const struct cluster *cluster)
 		return SERVICE_DISABLED;
 	if (probation_on(cluster))
 		return SERVICE_ON_PROBATION;
+	if (is_held_up(cluster))
+		return progress_keeps_up(cluster) ? SERVICE_HELD_UP : SERVICE_CATCHING_UP;
 	if (cluster->leader == 0 || (leader != NULL && leader->alive.deaf))
 		return SERVICE_CUT_OFF;
 	if (cluster->members.progress.stalled)

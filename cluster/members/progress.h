@@ -11,7 +11,8 @@
  *   (readers/hold.c), or its disk is full (readers/stranded.h).
  *
  * A member also watches its reads and background jobs. A hung one delays no append, but it holds up reclaim and repair,
- * so it shows in the member's health. */
+ * so it shows in the member's health. And it notices when its timer is late, because its loop was held up. If it then
+ * loses contact with others, that is not the network's fault. */
 #ifndef CLOG_CLUSTER_MEMBERS_PROGRESS_H
 #define CLOG_CLUSTER_MEMBERS_PROGRESS_H
 
@@ -43,6 +44,7 @@ struct progress {
 	bool caught_up, stalled, hung;
 	uint64_t chore_ms; /* when the last background job began */
 	struct progress_reads reads;
+	uint64_t held_until_ms; /* until then, lost contact is put down to a loop that was held up */
 };
 
 /* Learns the leader's last entry from a MESSAGE_APPEND or MESSAGE_ALIVE, to measure how far this member is behind. */
@@ -52,6 +54,8 @@ void progress_chore_sent(struct cluster *cluster);
 /* These record that a disk read has started and finished, to detect if it hangs. */
 void progress_read_sent(struct cluster *cluster, struct log_read *read);
 void progress_read_done(struct cluster *cluster, const struct log_read *read);
+/* Call when the periodic tick runs, with the time by which it is late. */
+void progress_ticked(struct cluster *cluster, uint64_t late_ms);
 /* Updates whether this member is caught up with the leader, is stalled, or has a hung disk. */
 void progress_measure(struct cluster *cluster);
 /* Calls progress_measure, makes a leader with a hung disk resign, and sends MESSAGE_ALIVE: to all members, or only to

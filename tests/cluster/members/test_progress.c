@@ -239,6 +239,40 @@ static void a_cut_in_one_direction_shows_at_both_ends(void **state)
 	expect_all_ok();
 }
 
+/* Its loop does not run: it hears and says nothing, and its timer then comes late. */
+static void hold_up(size_t i, uint64_t ms)
+{
+	struct host *host = &several_member(&several, i)->host;
+	several_isolate(&several, i, true);
+	for (uint64_t passed = 0; passed < ms; passed += STEP_MS) {
+		for (size_t other = 0; other < several.count; other++)
+			if (other != i)
+				host_pass(&several_member(&several, other)->host, STEP_MS);
+		several_settle(&several);
+	}
+	host_pass(host, ms);
+	several_isolate(&several, i, false);
+}
+
+static void a_member_whose_loop_was_held_up_does_not_blame_the_network(void **state)
+{
+	found(3);
+	hold_up(2, 1500);
+	several.cut[2][0] = true; /* the leader goes on missing it, as it does between two long turns */
+	pass(1000);
+	expect_health(2, "stalled", true);
+	assert_non_null(strstr(health_of(2).text, "too busy"));
+	expect_health(1, "voter_behind", true);
+	assert_non_null(strstr(health_of(1).text, "'m2' was too busy"));
+	pass(3000);
+	assert_non_null(strstr(health_of(2).text, "not reaching the leader"));
+	several.cut[2][0] = false;
+	expect_all_ok();
+	hold_up(2, 1500);
+	pass(500);
+	expect_health(2, "ok", true);
+}
+
 static void nobody_says_ok_while_a_wiped_member_copies(void **state)
 {
 	found(3);
@@ -393,6 +427,7 @@ int main(void)
 		several_test(a_command_on_slow_disks_is_one_entry),
 		several_test(a_member_that_applies_nothing_gives_up_its_readers),
 		several_test(a_cut_in_one_direction_shows_at_both_ends),
+		several_test(a_member_whose_loop_was_held_up_does_not_blame_the_network),
 		several_test(nobody_says_ok_while_a_wiped_member_copies),
 		several_test(a_restarted_member_is_not_ok_before_it_has_caught_up),
 		several_test(a_standby_that_is_not_needed_leaves_the_others_ok),
