@@ -2,6 +2,7 @@
 #include "base/clock/clock.h"
 #include "base/observe/observe.h"
 #include "base/tls/tls.h"
+#include "base/turn/turn.h"
 #include "cluster/data/heard.h"
 #include "cluster/data/hint.h"
 #include "cluster/gently.h"
@@ -153,6 +154,7 @@ static void on_written(uv_poll_t *poll, int status, int events)
 	if (job == NULL)
 		return;
 	observe_sync(loop->job_ns);
+	turn_note_sync();
 	cluster_job_done(loop->host.cluster, job);
 }
 

@@ -75,7 +75,7 @@ struct fs_options {
 };
 
 /* Mounts the service's log. Dead mounts that earlier clogds left at the folder are taken off first. Blocks; before the
- * loop runs, and after errand_open. When the mount is ended from outside (umount, or its connection is cut), ended(arg) is called, on the
+ * loop runs, and after errand_open and turn_open. When the mount is ended from outside (umount, or its connection is cut), ended(arg) is called, on the
  * loop, once; fs_unmount is then still to be called. service must outlive the mount. Errors, with a sentence in err:
  * -ENOTEMPTY (the folder has something in it, named), -EBUSY (something is mounted there), -ENOENT (no /dev/fuse, or no
  * parent folder), -EACCES, -EPERM, -ENOTDIR, -EINVAL (the kernel is set to cut writes below 1 MiB), -ENOMEM; nothing is

@@ -27,6 +27,6 @@ fs_lib = static_library('fs',
   'mount/answers.c', 'mount/connection.c', 'mount/folder.c', 'mount/handshake.c', 'mount/keep.c', 'mount/kernel.c',
   'mount/mounts.c', 'mount/placeholder.c', 'mount/session.c',
   include_directories: root,
-  dependencies: [error_dep, hash_dep, errand_dep, service_dep, gate_dep, auth_dep, observe_dep, trace_dep, fuse_dep, uring_dep, dependency('libuv')])
+  dependencies: [error_dep, hash_dep, errand_dep, service_dep, gate_dep, auth_dep, observe_dep, trace_dep, turn_dep, fuse_dep, uring_dep, dependency('libuv')])
 fs_dep = declare_dependency(link_with: fs_lib, include_directories: root,
-  dependencies: [error_dep, hash_dep, errand_dep, service_dep, gate_dep, auth_dep, observe_dep, trace_dep, fuse_dep, uring_dep, dependency('libuv')])
+  dependencies: [error_dep, hash_dep, errand_dep, service_dep, gate_dep, auth_dep, observe_dep, trace_dep, turn_dep, fuse_dep, uring_dep, dependency('libuv')])

@@ -7,6 +7,7 @@
 #define CLOG_FS_PRIVATE_H
 
 #include "base/observe/limit.h"
+#include "base/turn/turn.h"
 #include "fs/alias.h"
 #include "fs/caller/caller.h"
 #include "fs/caller/writers.h"
@@ -97,6 +98,7 @@ struct fs {
 	bool taken;           /* another process has mounted it */
 	uv_poll_t poll;
 	uv_poll_cb polled; /* to start it again after a stall */
+	struct turn_task serving; /* takes requests from the kernel */
 	struct timers timers;
 	struct waits waits;
 	uint64_t mounted_ms;  /* when this process began to serve it */

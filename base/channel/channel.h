@@ -24,6 +24,7 @@ struct channels;
 #define CHANNEL_BUSY_SIZE (256u << 10)   /* with that many bytes waiting it is busy */
 #define CHANNEL_THROTTLED_SIZE (4u << 10) /* the same after channel_throttle */
 #define CHANNEL_UNSENT_SIZE (128u << 10) /* bytes that the kernel keeps and has not sent */
+#define CHANNEL_BULK_SIZE (64U << 10)    /* a paced channel that has lately written so much is in the background */
 #define CHANNEL_FIT_MS 10u               /* after channel_fit: as many as it sends in this time, if those are more */
 #define CHANNEL_FIT_SIZE_MAX (4u << 20) /* but at most these */
 
@@ -32,6 +33,15 @@ struct channels;
 int channels_create(struct channels **channels, struct uv_loop_s *loop, unsigned silence_ms, struct clog_error *err);
 /* When all channels are destroyed; frees it, and calls closed(arg) then. */
 void channels_destroy(struct channels *channels, void (*closed)(void *arg), void *arg);
+
+/* Puts these channels, which are those of clients, under the loop's budget (base/turn/turn.h), if that is open. Call it
+ * before the first is accepted. Their reading and their callbacks `soon` and `drained` may then wait for later turns.
+ * Handshakes of TLS and clients that read much are in the background. */
+void channels_pace(struct channels *channels);
+/* Whether a paced channel has input that waits for its turn, and for how long its input has waited in all. A timeout
+ * must not hold that time against the client. */
+bool channel_is_waiting(const struct channel *channel);
+uint64_t channel_waited_ms(const struct channel *channel);
 
 /* Keeps the process's last descriptors, that many, free of these channels' sockets, for the log cannot do without them; NULL:
  * of all that are created from now on. A connection past that is refused, -EMFILE. None are kept where the limit on open

@@ -57,7 +57,10 @@ static void on_written(uv_write_t *write, int status)
 		return;
 	if (status < 0)
 		channel_fail(channel, status, uv_strerror(status));
-	channel_flush(channel);
+	if (channel->channels->paced)
+		channel_touch(channel);
+	else
+		channel_flush(channel);
 }
 
 /* Copies the next pending bytes into a chunk for uv_write, which sends it once the socket has room. */

@@ -6,6 +6,7 @@
 #include "base/fileset/fileset.h"
 #include "base/observe/observe.h"
 #include "base/tls/tls.h"
+#include "base/turn/turn.h"
 #include "client/client.h"
 #include "cmd/commands/fstab.h"
 #include "cmd/commands/mount_wait.h"
@@ -307,6 +308,7 @@ static int run(struct mounted *mounted, struct clog_error *err)
 	uv_timer_init(&remote->loop, &mounted->timer);
 	mounted->timer.data = mounted;
 	errand_open(&remote->loop);
+	turn_open(&remote->loop);
 	const int rc = start(mounted, err);
 	if (rc == 0) {
 		remote_wait(remote, &mounted->ending);
@@ -314,6 +316,7 @@ static int run(struct mounted *mounted, struct clog_error *err)
 	}
 	signals_close(&mounted->signals);
 	errand_close();
+	turn_close();
 	notify_close(&mounted->notify);
 	uv_close((uv_handle_t *)&mounted->timer, NULL);
 	return rc == 0 ? CLOG_OK : CLOG_FAILED;

@@ -10,6 +10,7 @@
 #include "base/observe/observe.h"
 #include "base/tls/tls.h"
 #include "base/trace/trace.h"
+#include "base/turn/turn.h"
 #include "cluster/cluster.h"
 #include "cmd/daemon/access.h"
 #include "cmd/daemon/check.h"
@@ -206,6 +207,7 @@ static void close_all(struct clogd *clogd)
 		cluster_loop_destroy(clogd->host);
 	renew_finish(&clogd->renew);
 	errand_close();
+	turn_close();
 	signals_close(&clogd->signals);
 	uv_close((uv_handle_t *)&clogd->memory, NULL);
 	uv_close((uv_handle_t *)&clogd->files, NULL);
@@ -247,6 +249,7 @@ static int open_loop(struct clogd *clogd, struct clog_error *err)
 	clogd->files.data = clogd;
 	notify_init(&clogd->notify, &clogd->loop);
 	errand_open(&clogd->loop);
+	turn_open(&clogd->loop);
 	return 0;
 }
 

@@ -2,7 +2,9 @@
  *
  * The kernel does not read ahead in a file with direct_io. So when a large read continues another, the next piece is
  * fetched and checked right after the answer, while the caller wakes up and works on it. On a `clog mount`, all but the
- * largest reads go through stream_cache.h instead. */
+ * largest reads go through stream_cache.h instead.
+ *
+ * Its next request is then always at hand, so reads run in the loop's background (base/turn/turn.h). */
 #include "fs/files/stream_inode.h"
 
 #include <errno.h>
@@ -16,7 +18,9 @@
 /* A read of the stream, which the service may answer in several pieces. */
 struct stream_request {
 	struct service_read read;
-	struct wait wait; /* while the service reads; then the request is there */
+	struct wait wait; /* while the service reads, or it waits for its turn; then the request is there */
+	struct turn_task task;
+	bool waits; /* for its turn */
 	struct fs *fs;
 	fuse_req_t req;
 	char *joined;   /* the pieces so far, once there are two */
@@ -223,6 +227,19 @@ static void read_answered(struct service_read *read, void *arg)
 		resume(request);
 }
 
+static void take_turn(struct turn_task *task)
+{
+	struct stream_request *request = CONTAINER_OF(task, struct stream_request, task);
+	if (request->waits)
+		request->req = wait_end(&request->wait);
+	if (request->ready)
+		resume(request);
+	else if (request->req != NULL)
+		step(request);
+	else
+		end(request);
+}
+
 static void begin(struct fs *fs, fuse_req_t req, const struct service_log *log, uint64_t position, uint32_t size,
                   bool paged)
 {
@@ -248,12 +265,13 @@ static void begin(struct fs *fs, fuse_req_t req, const struct service_log *log, 
 	request->fetch_size = fetch_size;
 	request->sequential = sequential;
 	request->paged = paged;
-	if (ahead && !request->ready)
+	request->task.run = take_turn;
+	if (ahead && !request->ready) {
 		wait_attach(&request->wait, req);
-	else if (ahead)
-		resume(request);
-	else
-		step(request);
+	} else if (!turn_run(&request->task, TURN_BULK)) {
+		request->waits = true;
+		wait_for_service(&request->wait, fs, req);
+	}
 }
 
 bool stream_open(struct fs *fs, fuse_req_t req, uint64_t node, struct fuse_file_info *file)

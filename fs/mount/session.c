@@ -30,7 +30,7 @@
 #include <string.h>
 #include <unistd.h>
 
-/* Requests that are taken from the kernel before the loop turns to others. */
+/* Requests that are taken from the kernel before the loop turns to others, however quick they are. */
 #define REQUESTS_A_TURN 256
 
 static void closed(uv_handle_t *poll);
@@ -44,6 +44,7 @@ static void timers_closed(uv_handle_t *alarm)
 static void close_session(struct fs *fs)
 {
 	fs->closing = true;
+	turn_cancel(&fs->serving);
 	if (fs->leaving)
 		keep_fit(&fs->keep);
 	answers_close(fs);
@@ -55,7 +56,7 @@ static void close_session(struct fs *fs)
 static void serve(struct fs *fs)
 {
 	uint32_t served = 0;
-	while (served < REQUESTS_A_TURN && !fs->stalled && !fs->over) {
+	while (served < REQUESTS_A_TURN && !fs->stalled && !fs->over && turn_has_time()) {
 		int rc = fuse_session_receive_buf(fs->session, &fs->request);
 		if (rc == -EINTR)
 			continue;
@@ -71,20 +72,36 @@ static void serve(struct fs *fs)
 	}
 }
 
+static void end_if_over(struct fs *fs)
+{
+	if (!fs->over || fs->closing)
+		return;
+	uv_poll_stop(&fs->poll);
+	turn_cancel(&fs->serving);
+	if (folder_is_dead(&fs->folder))
+		observe_event(OBSERVE_WARNING, "mount_aborted", OBSERVE_TEXT("folder", fs->folder.path));
+	if (!fs->draining)
+		fs->ended(fs->ended_arg);
+}
+
+static void take_turn(struct turn_task *serving)
+{
+	struct fs *fs = CONTAINER_OF(serving, struct fs, serving);
+	serve(fs);
+	end_if_over(fs);
+}
+
 static void polled(uv_poll_t *poll, int status, int events)
 {
 	struct fs *fs = poll->data;
 	(void)events;
-	serve(fs);
-	if (status < 0)
-		fs->over = true;
-	if (fs->over && !fs->closing) {
-		uv_poll_stop(poll);
-		if (folder_is_dead(&fs->folder))
-			observe_event(OBSERVE_WARNING, "mount_aborted", OBSERVE_TEXT("folder", fs->folder.path));
-		if (!fs->draining)
-			fs->ended(fs->ended_arg);
+	if (status >= 0) {
+		turn_queue(&fs->serving, TURN_MOUNT);
+		return;
 	}
+	serve(fs);
+	fs->over = true;
+	end_if_over(fs);
 }
 
 static void detach(struct timer *timer)
@@ -161,6 +178,7 @@ void fs_leave(struct fs *fs, void (*done)(void *arg, const struct fs_left *left)
 	fs->done_arg = arg;
 	fs->leaving = true;
 	uv_poll_stop(&fs->poll);
+	turn_cancel(&fs->serving);
 	submit_hurry(fs);
 	waits_hurry(fs, close_session);
 }
@@ -239,6 +257,7 @@ int fs_mount(struct fs **fs_out, struct uv_loop_s *loop, struct service *service
 	fs->ended_arg = arg;
 	fs->poll.data = fs;
 	fs->polled = polled;
+	fs->serving.run = take_turn;
 	fs->timers.loop = loop;
 	pools_init(fs, options);
 	waits_init(fs);

@@ -1,8 +1,10 @@
 /* acceptor: accepts the connections of HTTP, gRPC and Kafka, and identifies their clients. The interface owns each
  * connection's memory and channel, and service/gate authorizes its requests. All calls are made on the loop's thread.
  *
- * A client is a *stranger* until it has completed its protocol's handshake. Anybody can open a connection, so the
- * acceptor limits the number of strangers and the time that they may stay.
+ * A client is a *stranger* until it has completed its protocol's handshake. Any number may arrive together: their
+ * handshakes wait for the loop's budget (base/turn/turn.h), where a silent or distant one is in nobody's way. Anybody can
+ * open a connection, so a stranger may keep the listener waiting for ACCEPTOR_STRANGER_MS in all. When the listener is
+ * full, a new connection displaces one that has done so for ACCEPTOR_SILENT_MS.
  *
  * A listener's connections form a pool (base/pool/pool.h). A connection counts for the principal of its first request,
  * which is not known when it arrives:
@@ -13,7 +15,7 @@
  *   - When the overflow is full, a new connection displaces an old one, so the listener always gets to see the next
  *     client. HTTP leaves new connections in the kernel's backlog instead, but only while the overflow moves quickly.
  *
- * Among too many strangers, or in a full overflow, the acceptor closes the oldest connection whose successor has the
+ * Among such strangers, or in a full overflow, the acceptor closes the oldest connection whose successor has the
  * same user, or else the oldest of all. So a flood from one user or host displaces only its own connections.
  *
  * The sockets of all listeners form another pool, for a process that runs out of open files first. Its reserve and its
@@ -35,6 +37,7 @@
 #include "base/auth/auth.h"
 #include "base/channel/channel.h"
 #include "base/observe/observe.h"
+#include "base/turn/turn.h"
 #include "service/service.h"
 
 #include <sys/queue.h>
@@ -42,6 +45,9 @@
 #define ACCEPTOR_DRAIN_MS 5000u   /* how long connections may stay open after acceptor_stop */
 #define ACCEPTOR_NETWORKS_MAX 32u /* the most networks in one list */
 #define ACCEPTOR_QUEUE_MS 2000U   /* the overflow moves quickly while its connections wait less than this */
+#define ACCEPTOR_STRANGER_MS 10000U /* for a handshake and a login, without the time that they wait for their turn */
+#define ACCEPTOR_SILENT_MS 1000U
+#define ACCEPTOR_BACKLOG 4096     /* connections that the kernel keeps until they are accepted */
 #define ACCEPTOR_WAIT 1           /* a result of acceptor_claim */
 /* The connections that may use spare descriptors: in the reserve, of the owner, and before their first request. */
 #define ACCEPTOR_SPARE_RESERVE 12U
@@ -103,15 +109,16 @@ struct acceptor_client {
 	const char *outsider;            /* the reason why a caller on this machine is not identified, or NULL */
 	char address[CHANNEL_ADDRESS_SIZE];
 	uint64_t since_ms;
+	const struct channel *channel;
 	struct vetting *vetting; /* set while the channel is held back for checks of a local user */
 	int sight;               /* local socket only: 0 if the client's process sees the data folder (local_sees) */
-	struct acceptor_client *next, **place; /* in the list of strangers; place is NULL after the handshake */
+	bool is_stranger;
 	enum acceptor_standing standing;
 	struct pool_user user;     /* the user that the connection counts for */
 	struct pool_charge charge; /* in the listener's pool of connections */
 	struct pool_charge socket; /* in the process's pool of sockets */
 	bool spare;                /* its socket has a spare descriptor (channel_is_spare) */
-	TAILQ_ENTRY(acceptor_client) overflow;
+	TAILQ_ENTRY(acceptor_client) overflow, stranger;
 };
 
 /* Whether the connection is above the listener's limit, and not admitted. */
@@ -124,12 +131,9 @@ static inline bool acceptor_is_overflow(const struct acceptor_client *client)
 struct acceptor_protocol {
 	const char *name, *key; /* the protocol's name in messages, and its field name in events */
 	enum observe_listener label;
-	int backlog;
 	unsigned silence_ms; /* the timeout for a peer that makes no progress; see channels_create */
 	struct pool_rule connections;
 	unsigned overflow_max;   /* the most connections in the overflow; fewer if the limit on open files is low */
-	unsigned strangers_max;  /* the most clients before their handshake; beyond it an old one is closed */
-	unsigned stranger_ms;    /* the time allowed for the handshake */
 	bool keeps_unidentified; /* do not refuse a client that cannot be identified: it may still send a token */
 	size_t connection_size;
 	const struct channel_ops *ops; /* the channel's callbacks; their argument is the connection */
@@ -144,6 +148,13 @@ struct acceptor_protocol {
 	void (*admitted)(void *connection);
 };
 
+/* A listening socket. libuv takes one connection from the kernel, and no other until that one is accepted. */
+struct acceptor_socket {
+	struct turn_task task;      /* accepts it */
+	struct uv_stream_s *stream; /* NULL: none */
+	bool waiting;               /* it was left there, because the overflow is full or memory is short */
+};
+
 /* One interface's listener. The interface provides the memory, zeroed, and afterwards only reads it. */
 struct acceptor {
 	const struct acceptor_protocol *protocol;
@@ -153,10 +164,9 @@ struct acceptor {
 	char address[SERVICE_ADDRESS_SIZE]; /* the advertised HOST:PORT; empty without TCP */
 	char *folder; /* the real path of the data folder, which local callers must be able to see */
 	struct channels *channels;
-	struct uv_stream_s *tcp, *local; /* the listening sockets, or NULL */
-	bool waiting; /* a connection was left in a backlog, because the overflow is full or memory is short */
-	struct acceptor_client *strangers; /* clients that have not completed their handshake, newest first */
-	unsigned connection_count, stranger_count;
+	struct acceptor_socket tcp, local;
+	TAILQ_HEAD(, acceptor_client) strangers; /* oldest first */
+	unsigned connection_count;
 	struct pool pool;                       /* of the connections that are not in the overflow */
 	TAILQ_HEAD(, acceptor_client) overflow; /* oldest first */
 	unsigned overflow_count, overflow_max;

@@ -100,6 +100,28 @@ static struct acceptor_client *choose_displaced(const struct acceptor *acceptor)
 	return oldest;
 }
 
+bool admission_is_late(const struct acceptor_client *client, uint64_t limit_ms)
+{
+	return uv_now(client->acceptor->loop) >= client->since_ms + channel_waited_ms(client->channel) + limit_ms;
+}
+
+/* Closes the stranger that acceptor.h's rule chooses, if it has kept the listener waiting for long enough. */
+static void displace_stranger(const struct acceptor *acceptor)
+{
+	struct acceptor_client *chosen = NULL;
+	bool repeats = false;
+	for (struct acceptor_client *client = TAILQ_FIRST(&acceptor->strangers), *next; client != NULL && !repeats;
+	     client = next) {
+		next = TAILQ_NEXT(client, stranger);
+		if (client->standing != ACCEPTOR_PRESUMED || channel_is_waiting(client->channel))
+			continue;
+		repeats = next != NULL && next->user.id == client->user.id;
+		chosen = chosen == NULL || repeats ? client : chosen;
+	}
+	if (chosen != NULL && admission_is_late(chosen, ACCEPTOR_SILENT_MS))
+		acceptor_refuse(chosen, OBSERVE_CROWDED, "too many connections; closing one that has not logged in");
+}
+
 /* ---- A connection's life ---- */
 
 bool admission_is_paused(const struct acceptor *acceptor)
@@ -119,6 +141,8 @@ void admission_start(struct acceptor_client *client, const struct channel *chann
 	client->user = presumed_user(client);
 	client->spare = channel_is_spare(channel);
 	sockets.rule.limit += !client->spare;
+	if (!is_below_limit(client))
+		displace_stranger(acceptor);
 	if (is_below_limit(client)) {
 		count(client, ACCEPTOR_PRESUMED);
 		return;
@@ -209,13 +233,11 @@ void admission_stop(struct acceptor_client *client)
 
 void admission_tick(struct acceptor *acceptor)
 {
-	const uint64_t now_ms = uv_now(acceptor->loop);
 	while (admit_next(acceptor))
 		;
 	for (struct acceptor_client *client = TAILQ_FIRST(&acceptor->overflow), *next; client != NULL; client = next) {
 		next = TAILQ_NEXT(client, overflow);
-		if (client->standing == ACCEPTOR_UNKNOWN &&
-		    now_ms >= client->since_ms + acceptor->protocol->stranger_ms)
+		if (client->standing == ACCEPTOR_UNKNOWN && admission_is_late(client, ACCEPTOR_STRANGER_MS))
 			turn_away(client, client->spare ? &sockets : &acceptor->pool);
 	}
 }

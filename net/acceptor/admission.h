@@ -11,6 +11,8 @@ void admission_init(struct acceptor *acceptor);
 bool admission_is_paused(const struct acceptor *acceptor);
 /* Whether a new connection would displace no other. */
 bool admission_has_room(const struct acceptor *acceptor);
+/* Whether the client has kept the listener waiting for that long since it arrived. */
+bool admission_is_late(const struct acceptor_client *client, uint64_t limit_ms);
 /* Counts a new connection, or adds it to the overflow. May refuse other connections, also of other listeners. */
 void admission_start(struct acceptor_client *client, const struct channel *channel);
 /* Call when the client's principal is set. False if the connection was refused. */

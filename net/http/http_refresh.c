@@ -31,16 +31,23 @@ static bool depends_on_end(const struct http_request *request)
 	return view != HTTP_VIEW_TAIL || !target->has_from;
 }
 
+static void go_on(struct http_request *request)
+{
+	if (request->http->stopping)
+		http_answer_error(request, -ESHUTDOWN, NULL);
+	else
+		request->resume(request);
+}
+
+/* One answer of the leader ends the wait of many requests, so each goes on in its connection's turn. */
 static void refreshed(void *arg)
 {
 	struct http_request *request = arg;
 	if (!http_request_answered(request))
 		return;
 	request->freshness = request->read.refresh.freshness;
-	if (request->http->stopping)
-		http_answer_error(request, -ESHUTDOWN, NULL);
-	else
-		request->resume(request);
+	request->retry = go_on;
+	http_wire_wake(request->connection);
 }
 
 void http_refresh(struct http_request *request, void (*resume)(struct http_request *request))

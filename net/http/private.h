@@ -40,7 +40,7 @@
 	"PUT true to "                                                                                                 \
 	"/v1/logs/NAME/expire_keys"
 
-#define HTTP_CONNECTIONS_MAX 1024        /* at a time; others wait, */
+#define HTTP_CONNECTIONS_MAX 4096        /* at a time; others wait, */
 #define HTTP_QUEUED_MAX 1024             /* and so many of those are accepted to learn their principal */
 #define HTTP_QUEUED_READ_SIZE (4u << 10) /* bytes read at once from such a connection */
 #define HTTP_BODY_SIZE_MAX (12u << 20)    /* bytes of the body of a batch */

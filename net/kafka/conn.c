@@ -4,6 +4,7 @@
 
 #include "base/chain/chain.h"
 #include "base/state/state.h"
+#include "base/turn/turn.h"
 #include "net/kafka/records/gather.h"
 
 #include <assert.h>
@@ -218,6 +219,7 @@ static bool admit(struct connection *connection)
 static size_t take(struct connection *connection, const unsigned char *data, size_t size)
 {
 	size_t taken = 0;
+	bool has_started = false;
 	while (connection->state != CONNECTION_CLOSED && !listener_stopping(connection->kafka)) {
 		struct request *request = connection->incoming;
 		const size_t missing = (request != NULL ? request->size : sizeof connection->prefix) -
@@ -232,8 +234,13 @@ static size_t take(struct connection *connection, const unsigned char *data, siz
 			break;
 		if (request == NULL)
 			continue;
+		if (has_started && !turn_has_time()) {
+			conn_soon(connection);
+			break;
+		}
 		connection->incoming = NULL;
 		connection->received = 0;
+		has_started = true;
 		request_start(request);
 	}
 	return connection->state == CONNECTION_CLOSED ? size : taken;
@@ -374,13 +381,10 @@ const struct acceptor_protocol conn_protocol = {
 	.name = "Kafka",
 	.key = "kafka",
 	.label = OBSERVE_KAFKA,
-	.backlog = 1024,
 	.silence_ms = KAFKA_SILENCE_MS,
 	.connections = {"kafka_connections", "too many Kafka connections (at most 4,096)", -EAGAIN,
                         POOL_SIZES(KAFKA_CONNECTIONS_MAX)},
-	.overflow_max = KAFKA_STRANGERS_MAX,
-	.strangers_max = KAFKA_STRANGERS_MAX,
-	.stranger_ms = KAFKA_LOGIN_MS,
+	.overflow_max = KAFKA_OVERFLOW_MAX,
 	.connection_size = sizeof(struct connection),
 	.ops = &channel_ops,
 	.wake = listener_wake,
@@ -422,8 +426,10 @@ void conn_tick_all(struct kafka *kafka)
 	service_budget_look(kafka->service, SERVICE_ANSWERS, listener_now(kafka));
 	for (struct connection *connection = kafka->connections, *next; connection != NULL; connection = next) {
 		next = connection->next;
-		if (connection->first != NULL || is_blocked(connection))
+		if (connection->channel == NULL && (connection->first != NULL || is_blocked(connection)))
 			advance(connection);
+		else if (is_blocked(connection) || request_is_due(connection))
+			conn_soon(connection);
 		if (connection->channel != NULL)
 			check_times(connection, listener_now(kafka));
 		gather_look_ahead(connection);

@@ -85,7 +85,7 @@ static void on_tick(uv_timer_t *timer)
 	assert(kafka->unread_size == 0 && kafka->hidden == NULL && STAILQ_EMPTY(&kafka->stalled));
 	if (listener_stopping(kafka)) {
 		close_the_rest(kafka);
-	} else if (!kafka->acceptor.waiting && !has_groups) {
+	} else if (!kafka->acceptor.tcp.waiting && !has_groups) {
 		produce_finish(kafka);
 		uv_timer_start(timer, on_tick, COORDINATOR_IDLE_MS, COORDINATOR_IDLE_MS);
 	}

@@ -32,8 +32,7 @@
 #include <uv.h>
 
 #define KAFKA_CONNECTIONS_MAX 4096u        /* further connections are closed, except for the pool's reserve */
-#define KAFKA_STRANGERS_MAX 256u           /* connections that have not logged in; then the oldest is closed */
-#define KAFKA_LOGIN_MS 10000u              /* time allowed for the TLS handshake and the login */
+#define KAFKA_OVERFLOW_MAX 256u            /* of those, so many are accepted to learn their principal */
 #define KAFKA_IDLE_MS 600000u              /* a connection without requests for that long is closed */
 #define KAFKA_SILENCE_MS 20000u            /* a client that reads nothing for this long is disconnected */
 #define KAFKA_ARRIVAL_MS 60000u            /* time allowed from a request's first byte to its last */
@@ -191,6 +190,7 @@ struct request {
 	bool failed;    /* an allocation failed, so request_respond closes the connection */
 	bool denied;    /* the gate refused `command` */
 	request_cb then;
+	request_cb after_confirming;
 	uint64_t deadline_ms;
 	struct service_refresh refresh;
 	uint32_t size;
@@ -235,7 +235,8 @@ void request_destroy(struct request *request);
 bool request_may_start(const struct request *request);
 /* Decodes the request and starts its handler. If it is refused, destroys it and closes the connection. */
 void request_start(struct request *request);
-/* Resumes the connection's waiting request, if that is due. */
+/* Whether the connection has a waiting request that is due; and resumes it if so. */
+bool request_is_due(const struct connection *connection);
 void request_resume(struct connection *connection);
 
 /* ---- request.c: for handlers ---- */

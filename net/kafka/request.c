@@ -39,7 +39,7 @@ static void move(struct request *request, enum request_stage next)
 		/* A group answers its waiters without resuming them, or makes them wait again for its roster. */
 		[REQUEST_WAITING] = STATE(REQUEST_RUNNING) | STATE(REQUEST_WAITING) | STATE(REQUEST_ANSWERED),
 		[REQUEST_COMMANDING] = STATE(REQUEST_RUNNING),
-		[REQUEST_CONFIRMING] = STATE(REQUEST_RUNNING),
+		[REQUEST_CONFIRMING] = STATE(REQUEST_RUNNING) | STATE(REQUEST_WAITING),
 		[REQUEST_ANSWERED] = 0,
 	};
 	STATE_MOVE(moves, request->stage, next);
@@ -273,13 +273,17 @@ void request_wake(struct request *request)
 	conn_soon(request->connection);
 }
 
+bool request_is_due(const struct connection *connection)
+{
+	const struct request *request = connection->last;
+	return request != NULL && request->stage == REQUEST_WAITING &&
+	       (listener_now(request->kafka) + KAFKA_TICK_MS >= request->deadline_ms || request_is_cut_short(request));
+}
+
 void request_resume(struct connection *connection)
 {
-	struct request *request = connection->last;
-	if (request == NULL || request->stage != REQUEST_WAITING ||
-	    (listener_now(request->kafka) + KAFKA_TICK_MS < request->deadline_ms && !request_is_cut_short(request)))
-		return;
-	resume(request);
+	if (request_is_due(connection))
+		resume(connection->last);
 }
 
 static void on_commanded(struct service_command *command, void *arg)
@@ -327,19 +331,27 @@ void request_check_token(struct request *request)
 		conn_close(request->connection, OBSERVE_UNTRUSTED, TOKEN_ENDED);
 }
 
+static void end_confirming(struct request *request)
+{
+	request->confirmed = request->refresh.freshness == SERVICE_CONFIRMED;
+	request_check_token(request); /* or lists of topics and offsets would look empty */
+	request->after_confirming(request);
+}
+
+/* One answer of the leader ends the wait of many requests, so each goes on in its connection's turn. */
 static void on_refreshed(void *arg)
 {
 	struct request *request = arg;
-	request->confirmed = request->refresh.freshness == SERVICE_CONFIRMED;
-	request_check_token(request); /* or lists of topics and offsets would look empty */
-	resume(request);
+	request_wait(request, 0, end_confirming);
+	conn_soon(request->connection);
 }
 
 void request_confirm(struct request *request, request_cb then)
 {
-	request->then = then;
+	request->after_confirming = then;
+	request->then = end_confirming;
 	move(request, REQUEST_CONFIRMING);
 	if (service_refresh(request->kafka->service, &request->refresh, SERVICE_LOG_LIST, on_refreshed, request) ==
 	    SERVICE_DONE)
-		on_refreshed(request);
+		resume(request);
 }

@@ -164,7 +164,8 @@ bool connection_slow(struct connection *connection, uint64_t now_ms)
 
 bool connection_silent(struct connection *connection, uint64_t now_ms)
 {
-	if (connection_slow(connection, now_ms) && connection->probed) /* the ping may still be on its way */
+	/* The ping may still be on its way, or its answer may wait for its turn. */
+	if ((connection_slow(connection, now_ms) || channel_is_waiting(connection->channel)) && connection->probed)
 		connection->probed_ms = now_ms;
 	if (!connection->probed && now_ms >= connection->probed_ms + RPC_PING_MS) {
 		connection->probed = nghttp2_submit_ping(connection->session, NGHTTP2_FLAG_NONE, NULL) == 0;
@@ -258,13 +259,10 @@ const struct acceptor_protocol connection_protocol = {
 	.name = "gRPC",
 	.key = "grpc",
 	.label = OBSERVE_GRPC,
-	.backlog = RPC_STRANGERS_MAX, /* a longer burst would push its own first connections out */
 	.silence_ms = RPC_SILENCE_MS,
-	.connections = {"grpc_connections", "too many gRPC connections (at most 2,048)", -EAGAIN,
+	.connections = {"grpc_connections", "too many gRPC connections (at most 4,096)", -EAGAIN,
                         POOL_SIZES(RPC_CONNECTIONS_MAX)},
-	.overflow_max = RPC_STRANGERS_MAX,
-	.strangers_max = RPC_STRANGERS_MAX,
-	.stranger_ms = RPC_GREET_MS,
+	.overflow_max = RPC_OVERFLOW_MAX,
 	.connection_size = sizeof(struct connection),
 	.ops = &channel_ops,
 	.wake = rpc_wake,

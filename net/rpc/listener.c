@@ -94,8 +94,8 @@ static void on_tick(uv_timer_t *timer)
 		rpc->tell_ms = now_ms + RPC_TELL_MS;
 		tell_counts(rpc);
 		recycler_empty(&rpc->recycler); /* so that the sizes it keeps follow the load */
-		if (rpc->acceptor.tcp == NULL && rpc->connections == NULL && rpc->call_count == 0 &&
-		    rpc->holds == NULL && !rpc->awaits_room && !rpc->acceptor.waiting)
+		if (rpc->acceptor.tcp.stream == NULL && rpc->connections == NULL && rpc->call_count == 0 &&
+		    rpc->holds == NULL && !rpc->awaits_room && !rpc->acceptor.local.waiting)
 			uv_timer_stop(timer);
 	}
 	rpc_end(rpc);

@@ -24,9 +24,8 @@
 #include <stdint.h>
 #include <uv.h>
 
-#define RPC_CONNECTIONS_MAX 2048u /* past it those that come are closed, except for the pool's reserve */
-#define RPC_STRANGERS_MAX 128u     /* that have not said anything useful yet; past it the oldest is closed */
-#define RPC_GREET_MS 5000u         /* until which TLS and the greeting of HTTP/2 have to be over */
+#define RPC_CONNECTIONS_MAX 4096u /* past it those that come are closed, except for the pool's reserve */
+#define RPC_OVERFLOW_MAX 128u     /* of those, so many are accepted to learn their principal */
 #define RPC_IDLE_MS 600000u        /* a connection without calls for that long is closed */
 #define RPC_SILENCE_MS 20000u      /* a client that takes no bytes for that long is gone */
 #define RPC_STREAMS_MAX 128u       /* calls of a connection at once */

@@ -102,8 +102,8 @@ LIMITS = {
         "a consumer's": "HTTP_CONSUMER_S_MAX*1000",
     },
     "gRPC": {
-        "[connections]": "RPC_CONNECTIONS_MAX RPC_STRANGERS_MAX",
-        "handshake": "RPC_GREET_MS",
+        "[connections]": "RPC_CONNECTIONS_MAX",
+        "handshake": "ACCEPTOR_STRANGER_MS",
         "calls at once": "RPC_STREAMS_MAX RPC_CALLS_MAX RPC_CALLS_SURE",
         "message": "FRAMING_SIZE_MAX REQUEST_HEADERS_SIZE_MAX",
         "incomplete": "RPC_CONNECTION_INPUT_SIZE_MAX RPC_INPUT_SIZE_MAX RPC_CALL_SIZE",
@@ -120,8 +120,8 @@ LIMITS = {
         "bearer": "AUTH_BEARER_SIZE_MAX",
     },
     "Kafka": {
-        "[connections]": "KAFKA_CONNECTIONS_MAX KAFKA_STRANGERS_MAX",
-        "handshake": "KAFKA_LOGIN_MS",
+        "[connections]": "KAFKA_CONNECTIONS_MAX",
+        "handshake": "ACCEPTOR_STRANGER_MS",
         "a topic": "SERVICE_PARTITIONS_MAX SERVICE_TOPIC_SIZE_MAX",
         "a topic's": "SERVICE_CONFIG_SIZE_MAX SERVICE_CONFIG_LIST_SIZE_MAX LIST_EDITS_MAX",
         "stored settings": "SERVICE_ALL_CONFIGS_SIZE",

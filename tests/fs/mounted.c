@@ -48,6 +48,7 @@ static void unmounted(void *arg)
 	struct server *server = arg;
 	uv_close((uv_handle_t *)&server->commands, NULL);
 	errand_close();
+	turn_close();
 	fake_stop(server->fake);
 	report(server, 'd');
 }
@@ -108,6 +109,7 @@ static void serve(struct mounted *m, const struct fs_options *options, int comma
 	server.reports = reports;
 	uv_loop_init(&server.loop);
 	errand_open(&server.loop);
+	turn_open(&server.loop);
 	fake_start(m->fake, &server.loop);
 	uv_pipe_init(&server.loop, &server.commands, 0);
 	server.commands.data = &server;
@@ -119,6 +121,7 @@ static void serve(struct mounted *m, const struct fs_options *options, int comma
 	} else {
 		uv_close((uv_handle_t *)&server.commands, NULL);
 		errand_close();
+		turn_close();
 		fake_stop(m->fake);
 	}
 	uv_run(&server.loop, UV_RUN_DEFAULT);

@@ -35,6 +35,20 @@ void channels_lend(struct channels *channels)
 {
 }
 
+void channels_pace(struct channels *channels)
+{
+}
+
+bool channel_is_waiting(const struct channel *channel)
+{
+	return false;
+}
+
+uint64_t channel_waited_ms(const struct channel *channel)
+{
+	return 0;
+}
+
 bool channel_is_spare(const struct channel *channel)
 {
 	return false;
@@ -212,7 +226,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	const struct kafka_options options = {
 		{"", "h:1", &policy}, member.service, .partitions = 2, .auto_create = true};
 	assert(kafka_start(&kafka, &loop, &options, NULL) == 0);
-	on_connection(kafka->acceptor.tcp, 0);
+	on_connection(kafka->acceptor.tcp.stream, 0);
 	client.ops->opened(client.arg);
 	for (size_t at = 1, count = 0; at < size && client.ops != NULL && count < REQUESTS_MAX; count++) {
 		const uint8_t *end = memmem(data + at, size - at, SEPARATOR, strlen(SEPARATOR));

@@ -67,6 +67,7 @@ folders = {
     'refusals': 120,
   },
   'daemon': {
+    'fair_turns': 240,
     'limits': 120,
     'listeners': 120,
     'loop_calls': 240,

@@ -5,6 +5,7 @@
 #include "base/chain/chain.h"
 #include "base/error/error.h"
 #include "base/observe/observe.h"
+#include "base/turn/turn.h"
 #include "net/http/records/records.h"
 
 #include <assert.h>
@@ -353,8 +354,13 @@ static void on_turn(void *arg)
 		request->retry = NULL;
 		retry(request);
 	}
-	while (!connection->leaving && write_some(connection) && connection->kept_size > 0)
+	while (!connection->leaving && write_some(connection) && connection->kept_size > 0) {
 		take_kept(connection);
+		if (!turn_has_time()) {
+			http_wire_wake(connection);
+			break;
+		}
+	}
 	release_out(connection->request, channel_busy(connection->channel));
 	service_share_decline(&connection->share);
 	http_wire_count(connection);
@@ -366,6 +372,8 @@ static void on_turn(void *arg)
 
 static void on_opened(void *arg)
 {
+	struct http_connection *connection = arg;
+	connection->deadline_ms = uv_now(connection->http->loop) + HTTP_HEADER_MS;
 	acceptor_welcome(arg);
 }
 
@@ -404,7 +412,6 @@ static void on_accepted(void *owner, void *arg, struct channel *channel)
 	connection->http = http;
 	service_share_init(&connection->share, http->service, SERVICE_ANSWERS, &share_ops, connection);
 	connection->moved_ms = uv_now(http->loop);
-	connection->deadline_ms = connection->moved_ms + HTTP_HEADER_MS;
 	CHAIN_JOIN(http->connections, connection, next, place);
 }
 
@@ -427,13 +434,10 @@ const struct acceptor_protocol http_wire_protocol = {
 	.name = "HTTP",
 	.key = "http",
 	.label = OBSERVE_HTTP,
-	.backlog = 1024,
 	.silence_ms = HTTP_STALL_MS,
-	.connections = {"http_connections", "too many HTTP connections (at most 1,024)", -EAGAIN,
+	.connections = {"http_connections", "too many HTTP connections (at most 4,096)", -EAGAIN,
                         POOL_SIZES(HTTP_CONNECTIONS_MAX)},
 	.overflow_max = HTTP_QUEUED_MAX,
-	.strangers_max = HTTP_CONNECTIONS_MAX + HTTP_QUEUED_MAX,
-	.stranger_ms = HTTP_HEADER_MS,
 	.keeps_unidentified = true,
 	.connection_size = sizeof(struct http_connection),
 	.ops = &channel_ops,
@@ -458,7 +462,8 @@ static bool is_late(const struct http_connection *connection, uint64_t now_ms)
 	const struct http *http = connection->http;
 	const uint64_t deadline_ms = connection->request != NULL ? connection->request->deadline_ms
 	                                                         : connection->deadline_ms;
-	return (deadline_ms != 0 && !connection->queued && now_ms >= deadline_ms) ||
+	const bool is_our_turn = connection->queued || channel_is_waiting(connection->channel);
+	return (deadline_ms != 0 && now_ms >= deadline_ms && !is_our_turn) ||
 	       (http->stopping && now_ms >= http->acceptor.stop_ms + ACCEPTOR_DRAIN_MS);
 }
 

@@ -33,6 +33,20 @@ void channels_lend(struct channels *channels)
 {
 }
 
+void channels_pace(struct channels *channels)
+{
+}
+
+bool channel_is_waiting(const struct channel *channel)
+{
+	return false;
+}
+
+uint64_t channel_waited_ms(const struct channel *channel)
+{
+	return 0;
+}
+
 bool channel_is_spare(const struct channel *channel)
 {
 	return false;
@@ -446,7 +460,7 @@ void door_open(struct door *door)
 	rc = acceptor_start(&rpc->acceptor, rpc->loop, &connection_protocol, &options, rpc, NULL);
 	assert(rc == 0);
 	(void)rc;
-	on_connection(rpc->acceptor.tcp, 0);
+	on_connection(rpc->acceptor.tcp.stream, 0);
 	door->ops->opened(door->connection);
 	send_all(door);
 }
@@ -481,7 +495,8 @@ void door_close(struct door *door)
 	door_answer(door);
 	door_make_room(door);
 	const struct rpc *rpc = &door->rpc;
-	assert(rpc->connections == NULL && rpc->acceptor.connection_count == 0 && rpc->acceptor.stranger_count == 0);
+	assert(rpc->connections == NULL && rpc->acceptor.connection_count == 0 &&
+	       TAILQ_EMPTY(&rpc->acceptor.strangers));
 	assert(rpc->call_count == 0 && rpc->calls.total == 0 && rpc->input.total == 0 && !rpc->awaits_room);
 	assert(rpc->timed == NULL && rpc->blocked == NULL && rpc->watched == NULL);
 	assert(door->service.watches == NULL && door->take_count == 0 && rpc->working == NULL && rpc->job_tree == NULL);

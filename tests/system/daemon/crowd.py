@@ -88,7 +88,7 @@ class CrowdTest(MemberTest):
         self.sockets.append(client)
         client.sendall(greeting)
         if port == GRPC_PORT:
-            client.recv(1)  # it is accepted: too many that have not greeted would be closed
+            client.recv(1)  # it is accepted
         return client
 
     def append_large(self, count: int) -> None:

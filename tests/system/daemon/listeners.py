@@ -95,19 +95,6 @@ class Listeners(MemberTest):
         for event in "rpc_refused", "kafka_refused":
             self.await_event(f"event={event} .*timed out waiting for the client's handshake or login")
 
-    def test_a_crowd_pushes_out_the_oldest_strangers(self):
-        for name, limit in ("grpc", 128), ("kafka", 256):
-            crowd = [self.connect(name) for _ in range(limit + 1)]
-            self.assertEqual(crowd[0].recv(1), b"")
-        self.assertEqual(self.refused("crowded"), {"grpc": 1, "kafka": 1})
-
-    def test_a_crowd_spares_a_stranger_from_another_host(self):
-        for name, limit in ("grpc", 128), ("kafka", 256):
-            with socket.create_connection((HOST, PORTS[name]), 30, ("127.0.0.2", 0)) as other:
-                crowd = [self.connect(name) for _ in range(limit)]
-                self.assertEqual(crowd[0].recv(1), b"")
-                client_context(self.folder("test-app")).wrap_socket(other, server_hostname=HOST).close()
-
     def test_grpc_closes_a_certificates_connection_above_the_limit_before_it_greets(self):
         """Only then do gRPC libraries go on to the next member."""
         def greeted(folder):
@@ -125,7 +112,7 @@ class Listeners(MemberTest):
 
     def test_http_lets_further_connections_wait(self):
         resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
-        crowd = [self.connect("http") for _ in range(1024)]
+        crowd = [self.connect("http") for _ in range(4096)]
         last = self.connect("http")
         last.sendall(b"GET / HTTP/1.0\r\n\r\n")
         crowd.pop().close()

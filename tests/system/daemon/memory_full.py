@@ -25,9 +25,9 @@ from member import main
 from wait import until
 
 VALUES = pathlib.Path(__file__).parents[3] / "deploy/helm/values.yaml"
-CONNECTIONS = {KAFKA_PORT: 4096, GRPC_PORT: 2048, HTTP_PORT: 1024}
+CONNECTIONS = 4096  # of each interface
 THOROUGH_MIB = 256  # what TLS and the indexes add
-CALLS = 13  # on each connection of gRPC: more than 24,576 in all
+CALLS = 8  # on each connection of gRPC: more than 24,576 in all
 
 
 def unfinished_call(stream: int) -> bytes:
@@ -82,7 +82,7 @@ class Full(CrowdTest):
             self.fill_indexes()
         self.fill_copies()
         self.tell("the mount's copies")
-        kafka, grpc, http = ([self.connect(port, greeting) for _ in range(CONNECTIONS[port])] for port, greeting in
+        kafka, grpc, http = ([self.connect(port, greeting) for _ in range(CONNECTIONS)] for port, greeting in
                              ((KAFKA_PORT, b""), (GRPC_PORT, GREETING), (HTTP_PORT, http_request("/livez"))))
         self.tell("the connections")
         for number, client in enumerate(kafka[:70]):

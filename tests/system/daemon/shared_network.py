@@ -116,7 +116,7 @@ class Shared(CrowdTest):
 
 class Connections(Shared):
     def test_http(self):
-        held = [self.http("hog") for _ in range(1024)]
+        held = [self.http("hog") for _ in range(4096)]
         self.assertEqual({client.recv(12) for client in held}, {b"HTTP/1.1 200"})
         body = b"x" * 100_000
         waiting = self.http("hog", "/v1/records", "POST",
@@ -131,17 +131,17 @@ class Connections(Shared):
 
         more = [self.http("hog") for _ in range(1100)]
         self.assertRegex(read_all(more[0]),
-                         rb"(?s)^HTTP/1.1 503 .*too many HTTP connections \(at most 1,024\); 'token:hog' uses the most")
+                         rb"(?s)^HTTP/1.1 503 .*too many HTTP connections \(at most 4,096\); 'token:hog' uses the most")
         self.assert_others_are_served()
 
     def test_grpc(self):
-        for _ in range(2048):
+        for _ in range(4096):
             connection = self.grpc()
             connection.send(self.call("hog", 1, "/grpc.health.v1.Health/Check"))
             self.assertEqual(connection.await_trailers(1)["grpc-status"], "0")
         for _ in range(3):
             connection = self.grpc()
-            self.assert_refused(self.ask(connection, "hog"), "14", "too many gRPC connections (at most 2,048)")
+            self.assert_refused(self.ask(connection, "hog"), "14", "too many gRPC connections (at most 4,096)")
             connection.await_end()
         self.assert_shared("grpc_connections")
 
@@ -154,7 +154,7 @@ class Connections(Shared):
         self.assert_shared("kafka_connections")
 
     def test_connections_without_a_request(self):
-        for port, count, greeting in (KAFKA_PORT, 4400, b""), (GRPC_PORT, 2200, GREETING), (HTTP_PORT, 2100, b""):
+        for port, count, greeting in (KAFKA_PORT, 4400, b""), (GRPC_PORT, 4300, GREETING), (HTTP_PORT, 5200, b""):
             for _ in range(count):
                 self.connect(port, greeting)
         self.assert_shared("grpc_connections", "user:0")
