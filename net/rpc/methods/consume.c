@@ -11,9 +11,14 @@
 
 #define RANGE_SIZE (64u << 10) /* bytes that a stream reads at once */
 
+/* One append wakes all followers of its log, so each reads in its connection's turn. */
 static void on_more(void *arg)
 {
-	consume_serve(arg);
+	struct call *call = arg;
+	if (call->done)
+		return;
+	call->wants_room = true;
+	connection_soon(call->connection);
 }
 
 /* Returns true when it has only begun to watch: there may be more already. */
