@@ -11,9 +11,9 @@
  * the log's files come and go. So only the connections on spare descriptors are above it. */
 static struct pool sockets = {.rule = {"open_files", "too many open files; raise clogd's limit (ulimit -n)", -EAGAIN, 0,
                                        ACCEPTOR_SPARE_RESERVE, ACCEPTOR_SPARE_OWNERS}};
-/* A ring of the connections on spare descriptors that are not admitted yet. Each new one takes the next entry. */
-static struct acceptor_client *newcomers[ACCEPTOR_SPARE_NEWCOMERS];
-static unsigned next_newcomer;
+/* The connections on spare descriptors that are not admitted yet, oldest first. One more is there only to displace. */
+static struct acceptor_client *newcomers[ACCEPTOR_SPARE_NEWCOMERS + 1];
+static unsigned newcomer_count;
 
 void admission_init(struct acceptor *acceptor)
 {
@@ -42,9 +42,11 @@ static void leave_overflow(struct acceptor_client *client)
 		return;
 	TAILQ_REMOVE(&client->acceptor->overflow, client, overflow);
 	client->acceptor->overflow_count--;
-	for (unsigned i = 0; client->spare && i < ACCEPTOR_SPARE_NEWCOMERS; i++)
-		if (newcomers[i] == client)
-			newcomers[i] = NULL;
+	unsigned kept = 0;
+	for (unsigned i = 0; i < newcomer_count; i++)
+		if (newcomers[i] != client)
+			newcomers[kept++] = newcomers[i];
+	newcomer_count = kept;
 }
 
 /* Counts the connection for client->user, in place of any earlier user. */
@@ -100,13 +102,22 @@ static struct acceptor_client *choose_displaced(const struct acceptor *acceptor)
 	return oldest;
 }
 
+/* The same rule for the spare descriptors, by listener: a flood at one displaces only its own connections. */
+static struct acceptor_client *choose_newcomer(void)
+{
+	for (unsigned i = 0; i + 1 < newcomer_count; i++)
+		if (newcomers[i]->acceptor == newcomers[i + 1]->acceptor)
+			return newcomers[i];
+	return newcomers[0];
+}
+
 bool admission_is_late(const struct acceptor_client *client, uint64_t limit_ms)
 {
 	return uv_now(client->acceptor->loop) >= client->since_ms + channel_waited_ms(client->channel) + limit_ms;
 }
 
-/* Closes the stranger that acceptor.h's rule chooses, if it has kept the listener waiting for long enough. */
-static void displace_stranger(const struct acceptor *acceptor)
+/* The stranger to close when the listener is full, or NULL. acceptor.h has the rule. */
+static struct acceptor_client *choose_stranger(const struct acceptor *acceptor)
 {
 	struct acceptor_client *chosen = NULL;
 	bool repeats = false;
@@ -118,8 +129,7 @@ static void displace_stranger(const struct acceptor *acceptor)
 		repeats = next != NULL && next->user.id == client->user.id;
 		chosen = chosen == NULL || repeats ? client : chosen;
 	}
-	if (chosen != NULL && admission_is_late(chosen, ACCEPTOR_SILENT_MS))
-		acceptor_refuse(chosen, OBSERVE_CROWDED, "too many connections; closing one that has not logged in");
+	return chosen != NULL && admission_is_late(chosen, ACCEPTOR_SILENT_MS) ? chosen : NULL;
 }
 
 /* ---- A connection's life ---- */
@@ -132,7 +142,7 @@ bool admission_is_paused(const struct acceptor *acceptor)
 
 bool admission_has_room(const struct acceptor *acceptor)
 {
-	return acceptor->overflow_count < acceptor->overflow_max && newcomers[next_newcomer] == NULL;
+	return acceptor->overflow_count < acceptor->overflow_max && newcomer_count < ACCEPTOR_SPARE_NEWCOMERS;
 }
 
 void admission_start(struct acceptor_client *client, const struct channel *channel)
@@ -141,22 +151,23 @@ void admission_start(struct acceptor_client *client, const struct channel *chann
 	client->user = presumed_user(client);
 	client->spare = channel_is_spare(channel);
 	sockets.rule.limit += !client->spare;
-	if (!is_below_limit(client))
-		displace_stranger(acceptor);
-	if (is_below_limit(client)) {
+	struct acceptor_client *const stranger = is_below_limit(client) ? NULL : choose_stranger(acceptor);
+	/* It is counted first, or the stranger's place would go to the overflow, which the same flood has filled. */
+	const bool fits = is_below_limit(client) || (stranger != NULL && !client->spare);
+	if (fits)
 		count(client, ACCEPTOR_PRESUMED);
+	if (stranger != NULL)
+		acceptor_refuse(stranger, OBSERVE_CROWDED, "too many connections; closing one that has not logged in");
+	if (fits)
 		return;
-	}
 	if (acceptor->overflow_count++ == 0)
 		acceptor->moved_ms = client->since_ms;
 	client->standing = ACCEPTOR_UNKNOWN;
 	TAILQ_INSERT_TAIL(&acceptor->overflow, client, overflow);
 	if (client->spare) {
-		struct acceptor_client *const displaced = newcomers[next_newcomer];
-		newcomers[next_newcomer] = client;
-		next_newcomer = (next_newcomer + 1) % ACCEPTOR_SPARE_NEWCOMERS;
-		if (displaced != NULL)
-			turn_away(displaced, &sockets);
+		newcomers[newcomer_count++] = client;
+		if (newcomer_count > ACCEPTOR_SPARE_NEWCOMERS)
+			turn_away(choose_newcomer(), &sockets);
 	} else {
 		pool_force(&sockets, &client->user, &client->socket, 1);
 	}

@@ -143,6 +143,7 @@ class Connections(Shared):
             connection = self.grpc()
             self.assert_refused(self.ask(connection, "hog"), "14", "too many gRPC connections (at most 4,096)")
             connection.await_end()
+        self.assert_told(self.member, "event=rpc_crowded")
         self.assert_shared("grpc_connections")
 
     def test_kafka(self):

@@ -155,9 +155,8 @@ class Hostile(MemberTest):
         self.assertEqual(other.consume(0).value, b"first")
         other.close()
         self.assert_small()
-        until(lambda: "event=rpc_crowded" in self.member.told(), 10, "it is told")
-        # Those that are left have not said anything in time.
-        until(lambda: self.connections() <= 1, 20, "they are closed")
+        until(lambda: self.connections() <= 1, 30, "they are closed")
+        self.assert_told(self.member, "timed out waiting for the client's handshake")
 
     def test_tokens_that_are_no_good_are_refused_and_told_nowhere(self):
         secret = "s3cr3t" * 20
