@@ -1,6 +1,7 @@
 #include "net/rpc/private.h"
 
 #include "base/chain/chain.h"
+#include "base/turn/turn.h"
 #include "net/rpc/methods/methods.h"
 
 #include <assert.h>
@@ -436,11 +437,33 @@ void call_data(struct call *call, const void *data, size_t size)
 		consume(call);
 }
 
+/* One read may bring a hundred requests. Those for which the turn has no time are postponed, in their order. */
 void call_end(struct call *call)
 {
+	struct connection *connection = call->connection;
 	call->ended = true;
-	if (!call->done && !call->paused)
+	if (call->done || call->paused)
+		return;
+	if (call->method->client_streams || (connection->postponed == NULL && turn_has_time())) {
 		take_messages(call);
+		return;
+	}
+	call_pause(call);
+	call_wait(call, &connection->postponed);
+	connection_soon(connection);
+}
+
+void calls_go_on(struct connection *connection)
+{
+	for (bool has_time = true; has_time && connection->postponed != NULL; has_time = turn_has_time()) {
+		struct call *oldest = connection->postponed;
+		while (oldest->waiting_next != NULL)
+			oldest = oldest->waiting_next;
+		call_leave(oldest);
+		call_resume(oldest);
+	}
+	if (connection->postponed != NULL)
+		connection_soon(connection);
 }
 
 void call_pause(struct call *call)

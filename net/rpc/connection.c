@@ -24,6 +24,7 @@ static void send_all(struct connection *connection)
 {
 	if (connection->session == NULL)
 		return;
+	calls_go_on(connection);
 	if (framing_send(connection->session, connection->channel) != 0)
 		leave(connection);
 	connection_count(connection);

@@ -158,6 +158,7 @@ struct connection {
 	bool holds;                  /* a HoldReader call has come on it */
 	uint64_t lapsed_entry;       /* 1 + logs_entry when an old client's Watch was denied (watch_lapse); else 0 */
 	struct call *calls;
+	struct call *postponed; /* those whose request waits for the loop's time, newest first */
 	size_t call_count;
 	size_t input_size, output_size;
 	size_t output_capacity;     /* of all its calls */
@@ -339,6 +340,8 @@ void call_shut_down(struct call *call);
 /* No more messages are taken in; they are again. */
 void call_pause(struct call *call);
 void call_resume(struct call *call);
+/* Serves the connection's postponed calls, as far as the turn has time. */
+void calls_go_on(struct connection *connection);
 /* Submits the status, as trailers or, when there was nothing before it, as all there is. */
 void call_submit_status(struct call *call);
 /* sending.c has nghttp2's callbacks: for the size of the next frame, for its bytes, and for writing a large one. */

@@ -111,6 +111,24 @@ class Plain(Turns):
             for _ in range(300):
                 self.assertIn(b"topic199", answers.read(int.from_bytes(answers.read(4), "big")))
 
+    def test_grpc_keeps_the_order_of_calls_that_came_in_one_piece(self):
+        for number in range(1000):
+            os.mkdir(self.member.path(f"topic{number}"))
+        calls = [call for number in range(60) for call in (
+            http2.call(4 * number + 1, "/clog.v1.Clog/ListLogs"),
+            http2.call(4 * number + 3, "/log.v1.Log/Produce", b"\x0a\x03\x0a\x01" + bytes([number])))]
+        with contextlib.closing(http2.Connection(f"{HOST}:{GRPC_PORT}")) as connection:
+            connection.send(http2.frame(http2.SETTINGS, 0, 0, http2.setting(http2.INITIAL_WINDOW_SIZE, 1 << 30)) +
+                            http2.frame(http2.WINDOW_UPDATE, 0, 0, (1 << 30).to_bytes(4, "big")) + b"".join(calls))
+            statuses = []
+            for kind, _, _, payload in connection.frames():
+                if kind == http2.HEADERS:
+                    statuses += [value for name, value in connection.decoder.decode(payload) if name == "grpc-status"]
+                if len(statuses) == len(calls):
+                    break
+        self.assertEqual(statuses, ["0"] * len(calls))
+        self.assertEqual(read(self.member.path("log/stream")), bytes(range(60)))
+
 
 class Newcomers(Turns):
     def setUp(self):
