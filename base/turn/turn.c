@@ -131,7 +131,7 @@ static void count_shift(uint64_t now_ns)
 	turn.worked_ns += turn.queues[TURN_BULK].used_ns + turn.queues[TURN_NEWCOMER].used_ns;
 	if (turn.worked_ns < TURN_SHIFT_NS)
 		return;
-	const uint64_t due_ns = MIN(turn.shift_ns + TURN_SHARE * turn.worked_ns, now_ns + DEBT_NS_MAX);
+	const uint64_t due_ns = MIN(turn.shift_ns + turn.worked_ns * 100 / TURN_PERCENT, now_ns + DEBT_NS_MAX);
 	turn.shift_ns = now_ns;
 	if (turn.synced && due_ns > now_ns) {
 		turn.shift_ns = due_ns;
@@ -190,8 +190,10 @@ static bool refill(int64_t background_ns)
 	for (enum turn_kind kind = 0; kind < TURN_KINDS; kind++) {
 		struct queue *const queue = &turn.queues[kind];
 		const int64_t slice_ns = is_background(kind) ? background_ns : SLICE_NS;
-		queue->credit_ns = turns == INT64_MAX ? slice_ns : MIN(queue->credit_ns + turns * slice_ns, slice_ns);
 		queue->used_ns = 0;
+		if (rests(kind)) /* it keeps its debt, or the first kind of the background could take every shift */
+			continue;
+		queue->credit_ns = turns == INT64_MAX ? slice_ns : MIN(queue->credit_ns + turns * slice_ns, slice_ns);
 	}
 	turn.used_ns = 0;
 	return turns != INT64_MAX;

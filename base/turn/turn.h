@@ -9,7 +9,7 @@
  *    slice is only as long as the foreground took in that turn, but at least TURN_GLANCE_NS. So the loop polls between
  *    their tasks while it has little else to do, and they still get their share when it has much.
  * 3. Even then they would slow down an append, which needs several turns and other threads on the same processors. So
- *    while the member syncs appends, the background gets one part in TURN_SHARE of the time: after TURN_SHIFT_NS of
+ *    while the member syncs appends, the background gets TURN_PERCENT of the time: after TURN_SHIFT_NS of
  *    work, it rests.
  * 4. Queues are first come, first served, except that of newcomers. Under overload the oldest of those are about to
  *    give up, and serving them first would serve nobody. So the newest goes next, and the oldest get one part in
@@ -28,8 +28,8 @@
 #define TURN_NS 6000000U       /* the time for all tasks of a turn, in equal slices for the kinds */
 #define TURN_GLANCE_NS 50000U  /* the background's least slice */
 #define TURN_SHIFT_NS 2000000U /* the background's work between two rests */
-#define TURN_SHARE 2U
-#define TURN_OLDEST 4U
+#define TURN_PERCENT 40U       /* its share of the time beside appends */
+#define TURN_OLDEST 4U         /* the oldest newcomers get one part in so many */
 #define TURN_LONG_NS 50000000U /* processor time that makes a turn long */
 
 struct uv_loop_s;

@@ -187,11 +187,22 @@ static void the_background_rests_while_appends_are_synced(void **state)
 	assert_false(rests);
 }
 
+static void long_bulk_tasks_beside_appends_do_not_take_every_shift(void **state)
+{
+	add(0, 1, (struct work){.kind = TURN_BULK, .cost_ns = TURN_NS, .repeats = true});
+	add(1, 20, (struct work){.kind = TURN_NEWCOMER, .cost_ns = MS});
+	while (works[0].runs < 4) {
+		turn_note_sync();
+		uv_run(&loop, UV_RUN_ONCE);
+	}
+	assert_in_range(spent_ns(1, 20), 2ULL * TURN_NS, 20 * MS);
+}
+
 static void a_background_that_takes_less_than_its_share_does_not_rest(void **state)
 {
 	for (unsigned i = 0; i < 100; i++) {
 		add(0, 1, (struct work){.kind = TURN_BULK, .cost_ns = MS});
-		now_ns += TURN_SHARE * MS;
+		now_ns += MS * 100 / TURN_PERCENT;
 		turn_note_sync();
 		take_turn();
 		assert_int_equal(works[0].runs, 1);
@@ -282,6 +293,7 @@ int main(void)
 		TEST(the_loop_polls_after_each_task_of_a_lone_reader_and_no_more),
 		TEST(a_task_that_queues_itself_does_not_spin),
 		TEST(the_background_rests_while_appends_are_synced),
+		TEST(long_bulk_tasks_beside_appends_do_not_take_every_shift),
 		TEST(a_background_that_takes_less_than_its_share_does_not_rest),
 		TEST(the_newest_newcomer_goes_next_and_the_oldest_get_their_part),
 		TEST(newcomers_that_have_hung_up_do_not_use_up_the_part_of_the_oldest),
