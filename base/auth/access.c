@@ -5,7 +5,7 @@
 #include "base/auth/keys.h"
 #include "base/auth/token.h"
 #include "base/auth/users.h"
-#include "base/auth/web_token.h"
+#include "base/auth/verified.h"
 #include "base/error/error.h"
 
 #include <errno.h>
@@ -16,12 +16,26 @@
 
 #include <openssl/crypto.h>
 
-struct auth_access {
-	bool known;      /* what follows is what the cluster says */
+#define TOKEN_BUCKETS 1024U /* twice as many as a cluster can have tokens */
+
+struct token_row {
+	struct token token;
+	const struct token_row *next; /* in its bucket */
+};
+
+/* What the cluster's settings say. */
+struct rules {
+	bool known;
 	struct acl *acl; /* NULL: there is none */
-	struct token *tokens;
+	struct token_row *tokens;
 	size_t token_count;
-	struct keys *keys; /* NULL: none */
+	const struct token_row *buckets[TOKEN_BUCKETS]; /* by serial */
+};
+
+struct auth_access {
+	struct rules rules;
+	struct keys *keys;        /* NULL: none */
+	struct verified verified; /* by these keys */
 	struct users users;
 };
 
@@ -42,30 +56,28 @@ int auth_access_create(struct auth_access **access)
 	return *access != NULL ? 0 : -ENOMEM;
 }
 
-static void clear(struct auth_access *access)
+static void clear(struct rules *rules)
 {
-	acl_destroy(access->acl);
-	free(access->tokens);
-	access->acl = NULL;
-	access->tokens = NULL;
-	access->token_count = 0;
-	access->known = false;
-	users_doubt(&access->users);
+	acl_destroy(rules->acl);
+	free(rules->tokens);
+	memset(rules, 0, sizeof *rules);
 }
 
 void auth_access_destroy(struct auth_access *access)
 {
 	if (access == NULL)
 		return;
-	clear(access);
+	clear(&access->rules);
 	users_finish(&access->users);
+	verified_clear(&access->verified);
 	keys_destroy(access->keys);
 	free(access);
 }
 
 void auth_access_forget(struct auth_access *access)
 {
-	clear(access);
+	clear(&access->rules);
+	users_doubt(&access->users);
 }
 
 int auth_access_keys(struct auth_access *access, const struct auth_issuer *issuer, struct clog_error *err)
@@ -74,6 +86,7 @@ int auth_access_keys(struct auth_access *access, const struct auth_issuer *issue
 	const int status = keys_create(&keys, issuer, err);
 	if (status < 0)
 		return status;
+	verified_clear(&access->verified);
 	keys_destroy(access->keys);
 	access->keys = keys;
 	return 0;
@@ -88,31 +101,41 @@ static void tell(struct clog_error *first, const char *key, const char *reason)
 		clog_error_set(first, -EBADMSG, "%s: %s", key, reason);
 }
 
-static int take_list(struct auth_access *access, const struct auth_setting *setting, struct clog_error *first)
+static int take_list(struct rules *rules, const struct auth_setting *setting, struct clog_error *first)
 {
 	struct clog_error reason = {0};
-	if (access->acl != NULL)
+	if (rules->acl != NULL)
 		return 0;
-	int status = acl_create(&access->acl, setting->value, setting->size, &reason);
+	int status = acl_create(&rules->acl, setting->value, setting->size, &reason);
 	if (status < 0 && status != -ENOMEM) {
 		tell(first, setting->key, reason.text);
-		status = acl_create(&access->acl, "", 0, NULL); /* which permits nothing */
+		status = acl_create(&rules->acl, "", 0, NULL); /* which permits nothing */
 	}
 	return status;
 }
 
-static int take(struct auth_access *access, const struct auth_setting *setting, struct clog_error *first)
+/* A serial consists of bits of a SHA-256, but its lowest bit is always set. */
+static size_t bucket_of(uint64_t serial)
+{
+	return (serial >> 1) % TOKEN_BUCKETS;
+}
+
+static int take(struct rules *rules, const struct auth_setting *setting, struct clog_error *first)
 {
 	const size_t prefix = strlen(AUTH_TOKEN_KEY);
 	if (strcmp(setting->key, AUTH_ACL_KEY) == 0)
-		return take_list(access, setting, first);
+		return take_list(rules, setting, first);
 	if (strncmp(setting->key, AUTH_TOKEN_KEY, prefix) != 0)
 		return 0;
-	if (token_decode(&access->tokens[access->token_count], setting->key + prefix, setting->value, setting->size) ==
-	    0)
-		access->token_count++;
-	else
+	struct token_row *const row = &rules->tokens[rules->token_count];
+	if (token_decode(&row->token, setting->key + prefix, setting->value, setting->size) != 0) {
 		tell(first, setting->key, "the stored token is corrupt");
+		return 0;
+	}
+	const struct token_row **const bucket = &rules->buckets[bucket_of(token_serial(row->token.hash))];
+	row->next = *bucket;
+	*bucket = row;
+	rules->token_count++;
 	return 0;
 }
 
@@ -120,7 +143,7 @@ int auth_access_load(struct auth_access *access, const struct auth_setting *sett
                      struct clog_error *err)
 {
 	struct clog_error first = {0};
-	struct auth_access loaded = {.known = true, .tokens = calloc(count + 1, sizeof loaded.tokens[0])};
+	struct rules loaded = {.known = true, .tokens = calloc(count + 1, sizeof loaded.tokens[0])};
 	int status = loaded.tokens == NULL ? -ENOMEM : 0;
 	for (size_t i = 0; i < count && status == 0; i++)
 		status = take(&loaded, &settings[i], &first);
@@ -128,10 +151,8 @@ int auth_access_load(struct auth_access *access, const struct auth_setting *sett
 		clear(&loaded);
 		return clog_error_set(err, status, "out of memory");
 	}
-	loaded.keys = access->keys;
-	clear(access);
-	loaded.users = access->users;
-	*access = loaded;
+	auth_access_forget(access);
+	access->rules = loaded;
 	return first.code == 0 ? 0 : clog_error_set(err, first.code, "%s", first.text);
 }
 
@@ -174,42 +195,43 @@ int auth_setting_level(const struct auth_setting *setting)
 static int check_token(const struct auth_access *access, const char *text, size_t size, char name[AUTH_NAME_SIZE],
                        struct auth_principal *principal, struct clog_error *err)
 {
-	const struct token *found = NULL;
 	unsigned char hash[TOKEN_HASH_SIZE];
-	if (!access->known)
+	if (!access->rules.known)
 		return clog_error_set(err, -EAGAIN,
 		                      "cannot check the token: this member has not received the cluster's tokens yet");
 	if (token_hash(text, size, hash) < 0)
 		return clog_error_set(err, -ENOMEM, "out of memory");
-	/* All of them, and all bytes: how long it takes says nothing. */
-	for (size_t i = 0; i < access->token_count; i++)
-		if (CRYPTO_memcmp(access->tokens[i].hash, hash, sizeof hash) == 0)
-			found = &access->tokens[i];
-	if (found == NULL)
+	/* The time that this takes can reveal only a few bits of a hash, which are of no use for guessing a token. */
+	const uint64_t serial = token_serial(hash);
+	const struct token_row *row = access->rules.buckets[bucket_of(serial)];
+	while (row != NULL && CRYPTO_memcmp(row->token.hash, hash, sizeof hash) != 0)
+		row = row->next;
+	if (row == NULL)
 		return clog_error_set(err, -EACCES, "invalid token: it does not exist or was revoked");
+	const struct token *const found = &row->token;
 	if (is_over(found->until_s))
 		return clog_error_set(err, -EACCES, "the token has expired");
 	snprintf(name, AUTH_NAME_SIZE, "%s", found->name);
 	*principal = (struct auth_principal){
-		.kind = AUTH_TOKEN, .name = name, .serial = token_serial(found), .until_s = found->until_s};
+		.kind = AUTH_TOKEN, .name = name, .serial = serial, .until_s = found->until_s};
 	return 0;
 }
 
-static int check_web_token(const struct auth_access *access, const char *text, size_t size, char name[AUTH_NAME_SIZE],
+static int check_web_token(struct auth_access *access, const char *text, size_t size, char name[AUTH_NAME_SIZE],
                            struct auth_principal *principal, struct clog_error *err)
 {
-	uint64_t until_s;
+	struct web_token_span span;
 	if (access->keys == NULL || access->keys->count == 0)
 		return clog_error_set(err, -EACCES,
 		                      "JSON Web Tokens are not accepted: no verification keys are configured on this "
 		                      "member");
-	const int status = web_token_check(access->keys, text, size, now_s(), name, &until_s, err);
+	const int status = verified_check(&access->verified, access->keys, text, size, now_s(), name, &span, err);
 	if (status == 0)
-		*principal = (struct auth_principal){.kind = AUTH_JWT, .name = name, .until_s = until_s};
+		*principal = (struct auth_principal){.kind = AUTH_JWT, .name = name, .until_s = span.until_s};
 	return status;
 }
 
-int auth_access_bearer(const struct auth_access *access, const char *text, size_t size, char name[AUTH_NAME_SIZE],
+int auth_access_bearer(struct auth_access *access, const char *text, size_t size, char name[AUTH_NAME_SIZE],
                        struct auth_principal *principal, struct clog_error *err)
 {
 	*principal = (struct auth_principal){.kind = AUTH_NOBODY};
@@ -230,8 +252,8 @@ int auth_access_bearer(const struct auth_access *access, const char *text, size_
 
 bool auth_names_matter(const struct auth_policy *policy)
 {
-	return !policy->closed && policy->access != NULL && policy->access->acl != NULL &&
-	       acl_names_users(policy->access->acl);
+	return !policy->closed && policy->access != NULL && policy->access->rules.acl != NULL &&
+	       acl_names_users(policy->access->rules.acl);
 }
 
 bool auth_name_is_awaited(const struct auth_policy *policy, uid_t uid)
@@ -247,20 +269,20 @@ void auth_wait_start(struct auth_wait *wait, const struct auth_policy *policy, u
 	users_wait(&policy->access->users, uid, wait);
 }
 
-static int judge_user(struct auth_access *access, const struct auth_principal *principal, enum auth_action action,
+static int judge_user(struct auth_access *access, const struct auth_principal *principal, unsigned actions,
                       const char *log)
 {
 	const char *name;
 	char number[16];
 	snprintf(number, sizeof number, "%u", (unsigned)principal->uid);
-	if (acl_permits(access->acl, AUTH_USER, number, action, log))
+	if (acl_permits_some(access->rules.acl, AUTH_USER, number, actions, log))
 		return 0;
-	if (!acl_names_users(access->acl))
+	if (!acl_names_users(access->rules.acl))
 		return -EACCES;
 	const int rc = users_name(&access->users, principal->uid, now_s(), &name);
 	if (rc != 0)
 		return rc;
-	return name[0] != '\0' && acl_permits(access->acl, AUTH_USER, name, action, log) ? 0 : -EACCES;
+	return name[0] != '\0' && acl_permits_some(access->rules.acl, AUTH_USER, name, actions, log) ? 0 : -EACCES;
 }
 
 bool auth_all_users_see(const struct auth_policy *policy, const char *log)
@@ -269,8 +291,8 @@ bool auth_all_users_see(const struct auth_policy *policy, const char *log)
 	if (policy->closed || access == NULL)
 		return true;
 	mode_t blind = (auth_classes(policy, AUTH_PRODUCE) | auth_classes(policy, AUTH_READ)) & 011;
-	for (enum auth_action action = 0; action < AUTH_ACTION_COUNT && access->known; action++)
-		if (access->acl == NULL || acl_permits(access->acl, AUTH_USER, "*", action, log))
+	for (enum auth_action action = 0; action < AUTH_ACTION_COUNT && access->rules.known; action++)
+		if (access->rules.acl == NULL || acl_permits(access->rules.acl, AUTH_USER, "*", action, log))
 			blind &= ~auth_classes(policy, action);
 	return blind == 0;
 }
@@ -279,20 +301,23 @@ bool auth_all_users_consume(const struct auth_policy *policy)
 {
 	const struct auth_access *const access = policy->access;
 	return !policy->closed && (auth_classes(policy, AUTH_CONSUME) & 0001) != 0 &&
-	       (access == NULL || (access->known && access->acl == NULL));
+	       (access == NULL || (access->rules.known && access->rules.acl == NULL));
 }
 
-static bool token_grants(const struct auth_access *access, const struct auth_principal *principal,
-                         enum auth_action action)
+/* The principal's serial leads straight to its token's row, which is gone after a revocation. */
+static bool token_grants(const struct rules *rules, const struct auth_principal *principal, unsigned actions)
 {
-	for (size_t i = 0; i < access->token_count; i++)
-		if (strcmp(access->tokens[i].name, principal->name) == 0)
-			return token_serial(&access->tokens[i]) == principal->serial &&
-			       access->tokens[i].granted[action];
+	const struct token_row *row = rules->buckets[bucket_of(principal->serial)];
+	while (row != NULL &&
+	       (token_serial(row->token.hash) != principal->serial || strcmp(row->token.name, principal->name) != 0))
+		row = row->next;
+	for (enum auth_action action = 0; row != NULL && action < AUTH_ACTION_COUNT; action++)
+		if (row->token.granted[action] && (actions & AUTH_BIT(action)))
+			return true;
 	return false;
 }
 
-int access_permits(struct auth_access *access, const struct auth_principal *principal, enum auth_action action,
+int access_permits(struct auth_access *access, const struct auth_principal *principal, unsigned actions,
                    const char *log)
 {
 	const enum auth_kind kind = principal->kind;
@@ -303,15 +328,15 @@ int access_permits(struct auth_access *access, const struct auth_principal *prin
 		return kind == AUTH_USER || kind == AUTH_CERTIFICATE ? 0 : -EACCES;
 	if (kind == AUTH_USER)
 		users_meet(&access->users, principal->uid, now_s());
-	if (!access->known)
+	if (!access->rules.known)
 		return -EAGAIN;
 	if (kind == AUTH_TOKEN)
-		permitted = token_grants(access, principal, action);
-	else if (access->acl == NULL)
+		permitted = token_grants(&access->rules, principal, actions);
+	else if (access->rules.acl == NULL)
 		permitted = kind == AUTH_USER || kind == AUTH_CERTIFICATE;
 	else if (kind == AUTH_USER)
-		return judge_user(access, principal, action, log);
+		return judge_user(access, principal, actions, log);
 	else
-		permitted = acl_permits(access->acl, kind, principal->name, action, log);
+		permitted = acl_permits_some(access->rules.acl, kind, principal->name, actions, log);
 	return permitted ? 0 : -EACCES;
 }

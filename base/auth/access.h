@@ -4,9 +4,9 @@
 
 #include "base/auth/auth.h"
 
-/* Whether the principal, who is not root nor the owner, may do it by the list or by what it was granted; a user's mode is not
- * looked at. access may be NULL. As auth_authorize. */
-int access_permits(struct auth_access *access, const struct auth_principal *principal, enum auth_action action,
+/* Whether the access list or a token's grants let the principal, who is neither root nor the owner, do one of the
+ * actions. It ignores a user's mode. access may be NULL. As auth_authorize_some. */
+int access_permits(struct auth_access *access, const struct auth_principal *principal, unsigned actions,
                    const char *log);
 
 #endif

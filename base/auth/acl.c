@@ -3,6 +3,7 @@
 
 #include "base/error/error.h"
 #include "base/parse/parse.h"
+#include "base/search/search.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -11,7 +12,6 @@
 #include <string.h>
 
 #define ANY "*"
-#define ALL_ACTIONS ((1u << AUTH_ACTION_COUNT) - 1)
 #define RULE_SIZE_MIN 8u    /* bytes of the shortest, "p,a,b,*", and the end of its line */
 #define FIELDS 4u           /* of a rule */
 #define LINE_SIZE_MAX 1024u /* bytes of an unfinished line that can become a rule */
@@ -22,12 +22,23 @@ struct rule {
 	const char *name;    /* "*": any */
 	const char *object;  /* likewise */
 	unsigned actions;    /* bits */
-	unsigned anywhere;   /* the actions of all rules with this subject */
+};
+
+/* The rules for one kind and name. */
+struct subject {
+	const struct rule *rules; /* sorted by object */
+	size_t count;
+	unsigned anywhere;   /* the actions of all of them */
+	unsigned everywhere; /* the actions of the rule for all objects */
 };
 
 struct acl {
 	struct rule *rules;
 	size_t count;
+	struct subject *subjects; /* sorted */
+	size_t subject_count;
+	/* By kind, the subjects that match without a search, or NULL: `*`, `user:*` and the like, and `anonymous`. */
+	const struct subject *general[AUTH_ANONYMOUS + 1];
 	bool names_users;
 	bool names_read;
 	bool strict; /* refuse what was taken once, and means something else than it seems to */
@@ -114,12 +125,12 @@ static int read_subject(struct acl *acl, struct rule *rule, const char *text, un
 static int read_action(struct rule *rule, const char *text, unsigned line, struct clog_error *err)
 {
 	if (strcmp(text, ANY) == 0) {
-		rule->actions = ALL_ACTIONS;
+		rule->actions = AUTH_ALL_ACTIONS;
 		return 0;
 	}
 	for (unsigned action = 0; action < AUTH_ACTION_COUNT; action++)
 		if (strcmp(text, auth_action_name((enum auth_action)action)) == 0) {
-			rule->actions = 1u << action;
+			rule->actions = AUTH_BIT(action);
 			return 0;
 		}
 	return fail(line, "invalid action: expected produce, read, consume, observe, admin or *", err);
@@ -165,7 +176,7 @@ static int read_rule(struct acl *acl, char *text, unsigned line, struct clog_err
 		status = read_action(&rule, fields[3], line, err);
 	if (status == 0)
 		acl->rules[acl->count++] = rule;
-	acl->names_read = acl->names_read || rule.actions == 1u << AUTH_READ;
+	acl->names_read = acl->names_read || rule.actions == AUTH_BIT(AUTH_READ);
 	return status;
 }
 
@@ -197,15 +208,25 @@ static void sort(struct acl *acl)
 	acl->count = kept;
 }
 
-static void sum_subjects(struct acl *acl)
+static int group_subjects(struct acl *acl, struct clog_error *err)
 {
-	for (size_t first = 0, end = 0; first < acl->count;) {
-		unsigned actions = 0;
-		while (end < acl->count && compare_subjects(&acl->rules[first], &acl->rules[end]) == 0)
-			actions |= acl->rules[end++].actions;
-		while (first < end)
-			acl->rules[first++].anywhere = actions;
+	struct subject *subject = NULL;
+	acl->subjects = calloc(acl->count + 1, sizeof acl->subjects[0]);
+	if (acl->subjects == NULL)
+		return clog_error_set(err, -ENOMEM, "out of memory");
+	for (const struct rule *rule = acl->rules; rule < acl->rules + acl->count; rule++) {
+		if (subject == NULL || compare_subjects(subject->rules, rule) != 0) {
+			subject = &acl->subjects[acl->subject_count++];
+			subject->rules = rule;
+		}
+		subject->count++;
+		subject->anywhere |= rule->actions;
+		if (strcmp(rule->object, ANY) == 0)
+			subject->everywhere = rule->actions;
+		if (rule->kind == AUTH_ANONYMOUS || strcmp(rule->name, ANY) == 0)
+			acl->general[rule->kind] = subject;
 	}
+	return 0;
 }
 
 static int read_text(struct acl *acl, size_t size, struct clog_error *err)
@@ -222,8 +243,7 @@ static int read_text(struct acl *acl, size_t size, struct clog_error *err)
 			return status;
 	}
 	sort(acl);
-	sum_subjects(acl);
-	return 0;
+	return group_subjects(acl, err);
 }
 
 static int create(struct acl **out, const char *text, size_t size, bool strict, struct clog_error *err)
@@ -260,44 +280,60 @@ void acl_destroy(struct acl *acl)
 {
 	if (acl == NULL)
 		return;
+	free(acl->subjects);
 	free(acl->rules);
 	free(acl);
 }
 
-static bool has(const struct acl *acl, enum auth_kind kind, const char *name, enum auth_action action,
-                const char *object)
+static const struct subject *find_subject(const struct acl *acl, enum auth_kind kind, const char *name)
 {
-	const struct rule wanted = {.kind = kind, .name = name, .object = object};
-	const struct rule *const rule = bsearch(&wanted, acl->rules, acl->count, sizeof acl->rules[0],
-	                                        object != NULL ? compare : compare_subjects);
-	return rule != NULL && ((object != NULL ? rule->actions : rule->anywhere) & 1u << action);
+	const struct rule wanted = {.kind = kind, .name = name};
+	const struct subject *const all = acl->subjects;
+	const size_t at = SEARCH_FIRST(i, 0, acl->subject_count, compare_subjects(all[i].rules, &wanted) >= 0);
+	return at < acl->subject_count && compare_subjects(all[at].rules, &wanted) == 0 ? &all[at] : NULL;
 }
 
-/* Earlier versions read the subject `anonymous` as a certificate's name. So they accept a list that has it, and such a
- * certificate keeps its rights here. */
-static bool has_for(const struct acl *acl, enum auth_kind kind, const char *name, enum auth_action action,
-                    const char *object)
+/* The actions of the subject's rule for exactly this object. */
+static unsigned actions_on(const struct subject *subject, const char *object)
 {
+	const struct rule *const rules = subject->rules;
+	const size_t at = SEARCH_FIRST(i, 0, subject->count, strcmp(rules[i].object, object) >= 0);
+	return at < subject->count && strcmp(rules[at].object, object) == 0 ? rules[at].actions : 0;
+}
+
+static bool has(const struct subject *subject, unsigned actions, const char *object)
+{
+	char topic[AUTH_NAME_SIZE];
+	if (subject == NULL || !(subject->anywhere & actions))
+		return false;
+	if (object == NULL || (subject->everywhere & actions) || (actions_on(subject, object) & actions))
+		return true;
+	const size_t size = strcspn(object, "@");
+	if (object[size] == '\0' || size >= sizeof topic)
+		return false;
+	*(char *)mempcpy(topic, object, size) = '\0';
+	return (actions_on(subject, topic) & actions) != 0;
+}
+
+bool acl_permits_some(const struct acl *acl, enum auth_kind kind, const char *name, unsigned actions,
+                      const char *object)
+{
+	assert(kind != AUTH_NOBODY && kind != AUTH_TOKEN);
 	if (kind == AUTH_ANONYMOUS)
-		return has(acl, AUTH_ANONYMOUS, AUTH_ANONYMOUS_NAME, action, object);
-	return has(acl, kind, name, action, object) || has(acl, kind, ANY, action, object) ||
-	       has(acl, AUTH_NOBODY, ANY, action, object) ||
-	       (kind == AUTH_CERTIFICATE && has(acl, AUTH_ANONYMOUS, name, action, object));
+		return has(acl->general[AUTH_ANONYMOUS], actions, object);
+	if (has(acl->general[AUTH_NOBODY], actions, object) || has(acl->general[kind], actions, object) ||
+	    has(find_subject(acl, kind, name), actions, object))
+		return true;
+	/* Earlier versions read the subject `anonymous` as a certificate's name. So they accept a list that has it, and
+	 * such a certificate keeps its rights here. */
+	return kind == AUTH_CERTIFICATE && strcmp(name, AUTH_ANONYMOUS_NAME) == 0 &&
+	       has(acl->general[AUTH_ANONYMOUS], actions, object);
 }
 
 bool acl_permits(const struct acl *acl, enum auth_kind kind, const char *name, enum auth_action action,
                  const char *object)
 {
-	assert(kind != AUTH_NOBODY && kind != AUTH_TOKEN);
-	char topic[AUTH_NAME_SIZE];
-	const char *const objects[] = {object, ANY, topic};
-	const char *const at = object != NULL ? strchr(object, '@') : NULL;
-	if (at != NULL)
-		snprintf(topic, sizeof topic, "%.*s", (int)(at - object), object);
-	for (size_t i = 0; i < (at != NULL ? 3u : 2u); i++)
-		if (has_for(acl, kind, name, action, objects[i]))
-			return true;
-	return false;
+	return acl_permits_some(acl, kind, name, AUTH_BIT(action), object);
 }
 
 bool acl_names_users(const struct acl *acl)

@@ -14,6 +14,9 @@ void acl_destroy(struct acl *acl);
  * is. */
 bool acl_permits(const struct acl *acl, enum auth_kind kind, const char *name, enum auth_action action,
                  const char *object);
+/* The same for at least one of a set of actions (AUTH_BIT). */
+bool acl_permits_some(const struct acl *acl, enum auth_kind kind, const char *name, unsigned actions,
+                      const char *object);
 /* Whether a rule names a user by a name, so that it is worth to find out what a user is called. */
 bool acl_names_users(const struct acl *acl);
 /* Whether a rule's action is the word `read`. */

@@ -32,28 +32,34 @@ static bool mode_admits(const struct auth_policy *policy, const struct auth_prin
 	return (auth_classes(policy, action) & class) != 0;
 }
 
-int auth_authorize(const struct auth_policy *policy, const struct auth_principal *principal, enum auth_action action,
-                   const char *log)
+int auth_authorize_some(const struct auth_policy *policy, const struct auth_principal *principal, unsigned actions,
+                        const char *log)
 {
 	if (principal->kind == AUTH_USER) {
 		if (principal->uid == 0)
 			return 0;
-		if (is_shut_out(policy, principal) || !mode_admits(policy, principal, action))
+		for (enum auth_action action = 0; action < AUTH_ACTION_COUNT; action++)
+			if (!mode_admits(policy, principal, action))
+				actions &= ~AUTH_BIT(action);
+		if (is_shut_out(policy, principal) || actions == 0)
 			return -EACCES;
 		if (principal->uid == policy->owner)
 			return 0;
 	}
-	if (action == AUTH_READ && access_permits(policy->access, principal, AUTH_CONSUME, log) == 0)
-		return 0;
-	return access_permits(policy->access, principal, action, log);
+	if (actions & AUTH_BIT(AUTH_READ))
+		actions |= AUTH_BIT(AUTH_CONSUME);
+	return access_permits(policy->access, principal, actions, log);
+}
+
+int auth_authorize(const struct auth_policy *policy, const struct auth_principal *principal, enum auth_action action,
+                   const char *log)
+{
+	return auth_authorize_some(policy, principal, AUTH_BIT(action), log);
 }
 
 int auth_authorize_any(const struct auth_policy *policy, const struct auth_principal *principal, const char *log)
 {
-	int rc = -EACCES;
-	for (unsigned action = 0; action < AUTH_ACTION_COUNT && rc == -EACCES; action++)
-		rc = auth_authorize(policy, principal, (enum auth_action)action, log);
-	return rc;
+	return auth_authorize_some(policy, principal, AUTH_ALL_ACTIONS, log);
 }
 
 /* Names a principal as the subject of a sentence. */
@@ -84,7 +90,7 @@ static bool mode_excludes(const struct auth_policy *policy, const struct auth_pr
 			continue;
 		if (mode_admits(policy, user, action))
 			all = false;
-		else if (access_permits(policy->access, user, action, log) == 0)
+		else if (access_permits(policy->access, user, AUTH_BIT(action), log) == 0)
 			return true;
 	}
 	return all;

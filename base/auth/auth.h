@@ -82,7 +82,12 @@ mode_t auth_classes(const struct auth_policy *policy, enum auth_action action);
  * Whatever concerns the whole cluster (status, members, tokens, the list) is judged on "log". */
 int auth_authorize(const struct auth_policy *policy, const struct auth_principal *principal, enum auth_action action,
                    const char *log);
-/* Whether the principal may do any of the actions: what all clients need, such as where the servers are (log NULL),
+/* Whether the principal may do at least one of a set of actions. As above, and as cheap. */
+#define AUTH_BIT(action) (1U << (action))
+#define AUTH_ALL_ACTIONS (AUTH_BIT(AUTH_ACTION_COUNT) - 1)
+int auth_authorize_some(const struct auth_policy *policy, const struct auth_principal *principal, unsigned actions,
+                        const char *log);
+/* Whether the principal may do any action: what all clients need, such as where the servers are (log NULL),
  * or to see a log in a listing. As above. */
 int auth_authorize_any(const struct auth_policy *policy, const struct auth_principal *principal, const char *log);
 
@@ -185,8 +190,8 @@ int auth_access_keys(struct auth_access *access, const struct auth_issuer *issue
 
 /* Who has a bearer token, clog's or a JWT; the principal's name is put into name. -EACCES with a sentence that may be told to
  * who asks, and has nothing of the token: it is none, or not known, or its time is over or has not come. -EAGAIN: tokens are
- * not known yet. -ENOMEM. */
-int auth_access_bearer(const struct auth_access *access, const char *text, size_t size, char name[AUTH_NAME_SIZE],
+ * not known yet. -ENOMEM. A valid JWT's signature is verified only once while the keys stay the same. */
+int auth_access_bearer(struct auth_access *access, const char *text, size_t size, char name[AUTH_NAME_SIZE],
                        struct auth_principal *principal, struct clog_error *err);
 
 /* ---- Making them ---- */

@@ -110,10 +110,10 @@ int auth_token_read(struct auth_token *token, const char *name, const void *valu
 	return status;
 }
 
-uint64_t token_serial(const struct token *token)
+uint64_t token_serial(const unsigned char hash[TOKEN_HASH_SIZE])
 {
 	uint64_t serial;
-	memcpy(&serial, token->hash, sizeof serial);
+	memcpy(&serial, hash, sizeof serial);
 	return serial | 1;
 }
 

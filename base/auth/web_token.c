@@ -161,7 +161,7 @@ static int time_of(const json_t *claims, const char *name, uint64_t *time_s)
 	return 0;
 }
 
-static int judge_times(const json_t *claims, uint64_t now_s, uint64_t *until_s, struct clog_error *err)
+static int judge_times(const json_t *claims, uint64_t now_s, struct web_token_span *span, struct clog_error *err)
 {
 	static const char *const begins[] = {"nbf", "iat"};
 	uint64_t time_s;
@@ -169,14 +169,16 @@ static int judge_times(const json_t *claims, uint64_t now_s, uint64_t *until_s, 
 	if (status < 0)
 		return refuse(err,
 		              status == -ENOENT ? "has no expiry time (exp)" : "is malformed: exp is not a valid time");
-	*until_s = time_s + WEB_TOKEN_LEEWAY_S;
-	if (now_s >= *until_s)
+	*span = (struct web_token_span){.until_s = time_s + WEB_TOKEN_LEEWAY_S};
+	if (now_s >= span->until_s)
 		return refuse(err, "has expired");
 	for (size_t i = 0; i < sizeof begins / sizeof begins[0]; i++) {
 		status = time_of(claims, begins[i], &time_s);
 		if (status == -EINVAL)
 			return refuse(err, "is malformed: nbf or iat is not a valid time");
-		if (status == 0 && time_s > now_s + WEB_TOKEN_LEEWAY_S)
+		if (status == 0 && time_s > span->from_s + WEB_TOKEN_LEEWAY_S)
+			span->from_s = time_s - WEB_TOKEN_LEEWAY_S;
+		if (now_s < span->from_s)
 			return refuse(err, "is not valid yet");
 	}
 	return 0;
@@ -200,9 +202,9 @@ static int judge_audience(const json_t *claims, const struct keys *keys, struct 
 }
 
 static int judge_claims(const json_t *claims, const struct keys *keys, uint64_t now_s, char name[AUTH_NAME_SIZE],
-                        uint64_t *until_s, struct clog_error *err)
+                        struct web_token_span *span, struct clog_error *err)
 {
-	int status = judge_times(claims, now_s, until_s, err);
+	int status = judge_times(claims, now_s, span, err);
 	if (status == 0 && keys->issuer != NULL && !names(json_object_get(claims, "iss"), keys->issuer))
 		status = refuse(err, "is from a different issuer (iss)");
 	if (status == 0)
@@ -217,7 +219,7 @@ static int judge_claims(const json_t *claims, const struct keys *keys, uint64_t 
 }
 
 int web_token_check(const struct keys *keys, const char *text, size_t size, uint64_t now_s, char name[AUTH_NAME_SIZE],
-                    uint64_t *until_s, struct clog_error *err)
+                    struct web_token_span *span, struct clog_error *err)
 {
 	struct web_token token;
 	const struct key *key = NULL;
@@ -232,7 +234,7 @@ int web_token_check(const struct keys *keys, const char *text, size_t size, uint
 	if (status == 0)
 		status = verify(&token, key, err);
 	if (status == 0)
-		status = judge_claims(claims, keys, now_s, name, until_s, err);
+		status = judge_claims(claims, keys, now_s, name, span, err);
 	json_decref(header);
 	json_decref(claims);
 	return status;

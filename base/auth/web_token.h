@@ -9,11 +9,16 @@ struct keys;
 /* How far the clock here and the one of who made the token may differ, either way. */
 #define WEB_TOKEN_LEEWAY_S 30u
 
+/* When a token is valid, in seconds since 1970 and with the leeway: from from_s up to, but not including, until_s. */
+struct web_token_span {
+	uint64_t from_s;
+	uint64_t until_s;
+};
+
 /* Whether a text looks like one: three parts with dots between them. */
 bool web_token_is(const char *text, size_t size);
-/* Checks one: its subject is put into name; when it ends, with the leeway, into *until_s. -EACCES with a sentence that has
- * nothing of it; -ENOMEM. */
+/* Checks one, and gives its subject in `name`. -EACCES with a sentence that has nothing of it; -ENOMEM. */
 int web_token_check(const struct keys *keys, const char *text, size_t size, uint64_t now_s, char name[AUTH_NAME_SIZE],
-                    uint64_t *until_s, struct clog_error *err);
+                    struct web_token_span *span, struct clog_error *err);
 
 #endif

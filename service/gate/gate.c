@@ -105,15 +105,20 @@ static int authorize(const struct gate_caller *caller, unsigned action, const ch
 		return caller->token_status;
 	if (action == GATE_ANY)
 		return auth_authorize_any(caller->policy, &caller->principal, log);
-	const enum auth_action other = action == GATE_LOCK ? AUTH_PRODUCE : AUTH_ADMIN;
-	if (action != least_right(action) && auth_authorize(caller->policy, &caller->principal, other, log) == 0)
-		return 0;
-	return auth_authorize(caller->policy, &caller->principal, least_right(action), log);
+	unsigned actions = AUTH_BIT(least_right(action));
+	if (action != least_right(action))
+		actions |= AUTH_BIT(action == GATE_LOCK ? AUTH_PRODUCE : AUTH_ADMIN);
+	return auth_authorize_some(caller->policy, &caller->principal, actions, log);
 }
 
 bool gate_has(const struct gate_caller *caller, unsigned action, const char *log)
 {
 	return authorize(caller, action, log) == 0;
+}
+
+bool gate_has_all(const struct gate_caller *caller, unsigned action)
+{
+	return gate_has(caller, action, "*"); /* only a rule for all logs matches this name */
 }
 
 bool gate_is_undecided(const struct gate_caller *caller, const char *log)
@@ -124,7 +129,7 @@ bool gate_is_undecided(const struct gate_caller *caller, const char *log)
 static bool has_on_all_logs(const struct gate_caller *caller, unsigned action)
 {
 	struct service_log log;
-	if (gate_has(caller, action, "*")) /* only a rule for all logs matches this name */
+	if (gate_has_all(caller, action))
 		return true;
 	for (uint32_t slot = 0; service_log_next(caller->service, &slot, &log);)
 		if (!gate_has(caller, action, log.name))

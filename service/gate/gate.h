@@ -44,6 +44,8 @@ bool gate_token_has_ended(const struct gate_caller *caller);
 
 /* Whether the caller may do the action on the log with that name; NULL: on some log. Emits nothing. */
 bool gate_has(const struct gate_caller *caller, unsigned action, const char *log);
+/* Whether it may do so on every log, whatever its name. A listing then need not ask for each log. */
+bool gate_has_all(const struct gate_caller *caller, unsigned action);
 /* Checks the caller's right to the action on the log (NULL: on some log). Returns 0, or with a sentence in
  * caller->refusal: -EACCES or -EKEYREJECTED (not authenticated), with the event denied; -EAGAIN (rules not loaded). */
 int gate_check(struct gate_caller *caller, unsigned action, const char *log);

@@ -7,7 +7,9 @@ auth_parts_dep = declare_dependency(link_whole: auth_parts, link_args: ['-Wl,--w
 test('auth', executable('auth_test', 'auth_test.c', include_directories: root,
   dependencies: [auth_dep, dependency('cmocka')]), suite: 'auth')
 
-foreach name, args : {'access': ['-Wl,--wrap=getpwuid_r'], 'acl': [], 'key_set': [], 'keys': [], 'token': [], 'web_token': []}
+foreach name, args : {'access': ['-Wl,--wrap=getpwuid_r'], 'acl': [], 'key_set': [], 'keys': [], 'token': [], 'web_token': [],
+                      'cost': ['-Wl,--wrap=strcmp,--wrap=CRYPTO_memcmp'],
+                      'verified': ['-Wl,--wrap=EVP_DigestVerify,--wrap=hash_name']}
   test('auth_' + name, executable('auth_' + name + '_test', name + '_test.c', include_directories: root,
     implicit_include_directories: false, link_args: args, dependencies: [auth_parts_dep, dependency('cmocka')]), suite: 'auth')
 endforeach

@@ -59,8 +59,8 @@ static void no_two_are_the_same(void **state)
 	assert_int_equal(auth_token_create(&ci, other, value, NULL), 0);
 	assert_int_equal(token_decode(&b, "ci", value, strlen(value)), 0);
 	assert_string_not_equal(one, other);
-	assert_int_not_equal(token_serial(&a), token_serial(&b));
-	assert_int_not_equal(token_serial(&a), 0);
+	assert_int_not_equal(token_serial(a.hash), token_serial(b.hash));
+	assert_int_not_equal(token_serial(a.hash), 0);
 }
 
 static void the_largest_fits(void **state)

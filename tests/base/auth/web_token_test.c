@@ -22,7 +22,7 @@ static char folder[FOLDER_PATH_SIZE];
 static EVP_PKEY *rsa, *ec, *other_ec, *large_ec;
 static struct keys *keys;
 static char token[ISSUER_TOKEN_SIZE], name[AUTH_NAME_SIZE];
-static uint64_t until_s;
+static struct web_token_span span;
 static struct clog_error err;
 
 static int begin(void **state)
@@ -55,7 +55,7 @@ static int end(void **state)
 static int check(const char *text)
 {
 	err = (struct clog_error){0};
-	return web_token_check(keys, text, strlen(text), CLOCK_START, name, &until_s, &err);
+	return web_token_check(keys, text, strlen(text), CLOCK_START, name, &span, &err);
 }
 
 static int with_claims(const char *claims)
@@ -82,7 +82,7 @@ static void a_token_by_either_kind_of_key_is_taken(void **state)
 	assert_int_equal(check(issuer_token(rsa, "{\"alg\":\"RS256\",\"typ\":\"JWT\",\"kid\":\"r\"}", CLAIMS, token)),
 	                 0);
 	assert_string_equal(name, "bob");
-	assert_int_equal(until_s, 1700003600 + WEB_TOKEN_LEEWAY_S);
+	assert_int_equal(span.until_s, 1700003600 + WEB_TOKEN_LEEWAY_S);
 	name[0] = '\0';
 	assert_int_equal(with_claims(CLAIMS), 0);
 	assert_string_equal(name, "bob");
@@ -179,7 +179,7 @@ static void a_byte_that_is_changed_is_seen(void **state)
 		assert_int_equal(check(changed), -EACCES);
 	}
 	for (size_t size = 0; size < strlen(token); size++)
-		assert_int_equal(web_token_check(keys, token, size, CLOCK_START, name, &until_s, &err), -EACCES);
+		assert_int_equal(web_token_check(keys, token, size, CLOCK_START, name, &span, &err), -EACCES);
 }
 
 static void a_zero_signature_is_wrong(void **state)
@@ -240,7 +240,7 @@ static void the_end_is_demanded_and_kept_to(void **state)
 	}
 	assert_int_equal(with_claims("{\"sub\":\"bob\",\"exp\":1699999971}"), 0);
 	assert_int_equal(with_claims("{\"sub\":\"bob\",\"exp\":1699999971.5}"), 0);
-	assert_int_equal(until_s, CLOCK_START + 1);
+	assert_int_equal(span.until_s, CLOCK_START + 1);
 	assert_refused(with_claims("{\"sub\":\"bob\",\"exp\":1699999970}"), "the token has expired");
 	assert_refused(with_claims("{\"sub\":\"bob\",\"exp\":0}"), "the token has expired");
 }
@@ -386,9 +386,9 @@ static void one_key_is_enough_without_its_id(void **state)
 	struct keys alone = {
 		.keys = {*keys_find(keys, "e")}, .count = 1, .audience = keys->audience, .any_audience = true};
 	issuer_token(ec, "{\"alg\":\"ES256\"}", CLAIMS, token);
-	assert_int_equal(web_token_check(&alone, token, strlen(token), CLOCK_START, name, &until_s, &err), 0);
+	assert_int_equal(web_token_check(&alone, token, strlen(token), CLOCK_START, name, &span, &err), 0);
 	issuer_token(rsa, "{\"alg\":\"RS256\"}", CLAIMS, token);
-	assert_int_equal(web_token_check(&alone, token, strlen(token), CLOCK_START, name, &until_s, &err), -EACCES);
+	assert_int_equal(web_token_check(&alone, token, strlen(token), CLOCK_START, name, &span, &err), -EACCES);
 	assert_string_equal(err.text, "the token specifies an algorithm (alg) that does not match the signing key");
 }
 
