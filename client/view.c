@@ -1,6 +1,7 @@
 /* view: the state of the log and of the cluster, which one server tells as it changes; where that one is gone, another. */
 #include "client/private.h"
 
+#include "client/pace.h"
 #include "proto/clog.pb-c.h"
 #include "service/readers/notes.h"
 #include "service/text/printable.h"
@@ -13,6 +14,7 @@
 
 #define MOVE_MS 1000u              /* how often it is looked whether the leader can be asked */
 #define LOST_MS 1000u              /* after which a cluster that no server tells of is taken to be out of reach */
+#define UNUSED_MS 10000u           /* see CLIENT_ADAPTIVE */
 #define STATE_SIZE_MAX (128u << 10) /* bytes of a message with a state, all members and a page of logs */
 
 static void message(struct exchange *exchange, const void *data, size_t size);
@@ -357,7 +359,7 @@ static enum client_pace choose_pace(struct client *client)
 	struct view *view = &client->view;
 	if (view->pace != CLIENT_ADAPTIVE)
 		return view->pace;
-	if (client_now(client) >= view->used_ms + CLIENT_UNUSED_MS) {
+	if (client_now(client) >= view->used_ms + UNUSED_MS) {
 		if (!is_watched(&client->service))
 			return CLIENT_ADAPTIVE;
 		view->used_ms = client_now(client);
@@ -396,8 +398,8 @@ void view_turn(struct client *client)
 {
 	struct view *view = &client->view;
 	const enum client_pace pace = choose_pace(client);
-	const bool outdated = pace != view->asked_pace || view->described_changes != service_mounts_changes();
-	if ((outdated || client->binding.replaced) && view->exchange.server != NULL)
+	const bool outdated = view->described_changes != service_mounts_changes() || client->binding.replaced;
+	if (view->exchange.server != NULL && (outdated || !pace_keep(client, pace)))
 		exchange_cancel(&view->exchange);
 	denial_update(&view->exchange); /* the new credential may see more */
 	move(client);
@@ -417,6 +419,7 @@ void view_turn(struct client *client)
 	request.all_logs = client->table.all;
 	request.long_names = request.takes_denials = true;
 	request.pace = (Clog__V1__WatchRequest__Pace)pace;
+	request.id = pace_begin(client);
 	request.with_mounts = view->with_mounts;
 	request.with_notes = view->with_notes;
 	describe_mount(view, &request);
@@ -434,6 +437,7 @@ void view_end(struct client *client)
 	if (client->view.exchange.client != NULL)
 		exchange_cancel(&client->view.exchange);
 	exchange_finish(&client->view.exchange);
+	pace_end(client);
 	free(client->view.local_mounts);
 	client->view.local_mounts = NULL;
 	free(client->view.notes);

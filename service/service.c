@@ -210,6 +210,17 @@ void service_mark_list(struct service *service)
 	service->list_marked = true;
 }
 
+uint32_t service_changed_slot(const struct service *service, uint32_t slot)
+{
+	static_assert(SERVICE_LOG_SLOTS % SERVICE_WATCH_LISTS == 0, "the logs of one slot share a list");
+	for (; service->marks_logs && slot < SERVICE_LOG_SLOTS; slot = (slot | 63) + 1) {
+		const uint64_t marked = service->marked[slot % SERVICE_WATCH_LISTS / 64] >> slot % 64;
+		if (marked != 0)
+			return slot + (uint32_t)__builtin_ctzll(marked);
+	}
+	return slot;
+}
+
 static void call_watches(struct service *service, struct service_watch *first)
 {
 	for (struct service_watch *watch = first; watch != NULL; watch = service->next_watch) {

@@ -13,6 +13,11 @@ foreach name, more : {'append': [], 'resend': [], 'read': [], 'early': [], 'lock
     timeout: 120)
 endforeach
 
+test('client_pace', executable('client_pace_test', 'pace_test.c', include_directories: root,
+  implicit_include_directories: false, link_with: far_lib,
+  link_args: ['-Wl,--wrap=table_changes,--wrap=method_find,--wrap=call_unpack'],
+  dependencies: [client_dep, rpc_dep, proto_dep, nghttp2_dep, error_dep, dependency('cmocka')]), suite: 'client',
+  timeout: 120)
 test('client_outcome', executable('client_outcome_test', 'outcome_test.c', include_directories: root,
   implicit_include_directories: false, dependencies: [client_dep, dependency('cmocka')]), suite: 'client')
 test('client_table', executable('client_table_test', 'table_test.c', include_directories: root,

@@ -1,24 +1,24 @@
 #include "net/rpc/methods/changes.h"
 
+#include "base/chain/chain.h"
 #include "net/rpc/methods/methods.h"
 
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 
-/* Limits the rate of comparing the shared table with the service's: a small table is compared after each commit, and a
- * full one on each tick. */
-#define SLOTS_PER_MS 256u
+#define BLOCK_SLOTS 64U
+#define SWEEP_SLOTS 256U /* that each tick compares */
 
 struct changes_table {
 	struct service_watch watch;
-	size_t users;
-	bool stale;
-	uint64_t compared_ms;
+	struct changes *watches;
 	uint64_t version, access_version; /* the version of the last change, and of the last change of access rules */
 	uint64_t logs_entry, settings_entry;
 	uint32_t top; /* the highest slot that has ever had a log */
+	uint32_t swept; /* the last slot that a tick has compared */
 	uint64_t versions[SERVICE_LOG_SLOTS];
+	uint64_t block_versions[SERVICE_LOG_SLOTS / BLOCK_SLOTS]; /* the highest of each block's */
 	struct service_log logs[SERVICE_LOG_SLOTS]; /* id 0: vacant */
 };
 
@@ -33,41 +33,38 @@ bool changes_same_log(const struct service_log *a, const struct service_log *b)
 
 /* ---- The shared table ---- */
 
-static void set_row(struct changes_table *table, uint32_t slot, const struct service_log *log)
+/* Updates one row. The default log has none. */
+static void compare(struct rpc *rpc, uint32_t slot)
 {
-	if (changes_same_log(&table->logs[slot], log))
+	struct changes_table *table = rpc->table;
+	struct service_log log;
+	if (slot == 0 || !service_log_at(rpc->service, slot, &log))
+		log = (struct service_log){0};
+	if (changes_same_log(&table->logs[slot], &log))
 		return;
-	table->logs[slot] = *log;
-	table->versions[slot] = ++table->version;
+	table->logs[slot] = log;
+	table->versions[slot] = table->block_versions[slot / BLOCK_SLOTS] = ++table->version;
 	table->top = slot > table->top ? slot : table->top;
 }
 
-static void compare(struct rpc *rpc)
+/* Call it when the table has all logs that exist. */
+static void note_entry(struct rpc *rpc)
 {
-	static const struct service_log vacant;
-	struct changes_table *table = rpc->table;
 	struct service_state state;
-	struct service_log log;
-	uint32_t slot = 1, next = 1;
 	service_state(rpc->service, &state);
-	for (uint32_t i = 0; i < state.log_count && service_log_next(rpc->service, &next, &log); i++)
-		for (; slot < next; slot++)
-			set_row(table, slot, slot + 1 == next ? &log : &vacant);
-	for (; slot <= table->top; slot++)
-		set_row(table, slot, &vacant);
-	table->logs_entry = state.logs_entry;
-	table->compared_ms = rpc_now(rpc);
-	table->stale = false;
+	rpc->table->logs_entry = state.logs_entry;
 }
 
 static void on_more(void *arg)
 {
 	struct rpc *rpc = arg;
-	rpc->table->stale = true;
-	if (rpc_now(rpc) < rpc->table->compared_ms + rpc->table->top / SLOTS_PER_MS)
-		return;
-	compare(rpc);
-	watch_tell(rpc, true);
+	for (uint32_t slot = 0; (slot = service_changed_slot(rpc->service, slot + 1)) < SERVICE_LOG_SLOTS;)
+		compare(rpc, slot);
+	note_entry(rpc);
+	for (struct changes *changes = rpc->table->watches, *next; changes != NULL; changes = next) {
+		next = changes->next;
+		watch_tell(changes->call);
+	}
 }
 
 void changes_tick(struct rpc *rpc)
@@ -76,8 +73,11 @@ void changes_tick(struct rpc *rpc)
 	struct service_state state;
 	if (table == NULL)
 		return;
-	if (table->stale)
-		compare(rpc);
+	/* The service does not announce all changes of a log's start, or of the amount that compaction has kept. */
+	for (uint32_t i = 0; i < SWEEP_SLOTS && i < table->top; i++) {
+		table->swept = table->swept % table->top + 1;
+		compare(rpc, table->swept);
+	}
 	/* Check the access rules here: on_more may run before the new ones are loaded. */
 	service_state(rpc->service, &state);
 	if (table->settings_entry != state.settings_entry)
@@ -105,10 +105,13 @@ bool changes_start(struct changes *changes, struct call *call, const Clog__V1__W
 			call_fail(call, -ENOMEM);
 			return false;
 		}
-		rpc->table->stale = true;
+		for (uint32_t slot = 0; slot < SERVICE_LOG_SLOTS; slot++)
+			compare(rpc, slot);
+		note_entry(rpc);
 		service_watch(rpc->service, &rpc->table->watch, on_more, rpc);
 	}
-	rpc->table->users++;
+	CHAIN_JOIN(rpc->table->watches, changes, next, place);
+	changes->call = call;
 	changes->all = true;
 	changes->long_names = request->long_names;
 	changes_tick(rpc);
@@ -117,7 +120,8 @@ bool changes_start(struct changes *changes, struct call *call, const Clog__V1__W
 
 void changes_stop(struct changes *changes, struct rpc *rpc)
 {
-	if (changes->all && --rpc->table->users == 0) {
+	CHAIN_LEAVE(changes, next, place);
+	if (changes->all && rpc->table->watches == NULL) {
 		service_unwatch(rpc->service, &rpc->table->watch);
 		free(rpc->table);
 		rpc->table = NULL;
@@ -134,8 +138,9 @@ static void report_row(struct changes *changes, const struct call *call, struct 
 	const struct service_log *log = &table->logs[slot];
 	const uint8_t bit = (uint8_t)(1u << slot % 8);
 	const bool shown = (changes->shown[slot / 8] & bit) != 0;
-	const bool visible = log->id != 0 && list_shows(log->name, changes->long_names) &&
-	                     gate_has(&call->caller, GATE_ANY, log->name);
+	const bool listed = log->id != 0 && list_shows(log->name, changes->long_names);
+	const bool visible = listed && gate_has(&call->caller, GATE_ANY, log->name);
+	changes->hides |= listed && !visible;
 	if (visible && (!shown || table->versions[slot] > changes->since))
 		list_page_add(&report->page, log);
 	else if (!visible && shown)
@@ -153,9 +158,15 @@ static bool report_all(struct changes *changes, const struct call *call, struct 
 		changes->slot = 1;
 		changes->until = table->version;
 		changes->entry = table->logs_entry;
+		/* New access rules change nothing for a caller who saw all logs, and still does. */
+		changes->rechecks = table->access_version > changes->since &&
+		                    (changes->hides || !gate_has_all(&call->caller, GATE_ANY));
+		changes->hides &= !changes->rechecks;
 	}
 	for (size_t count = 0; count < LIST_PAGE_COUNT && changes->slot <= table->top; changes->slot++) {
-		if (table->versions[changes->slot] > changes->since || table->access_version > changes->since) {
+		if (!changes->rechecks && table->block_versions[changes->slot / BLOCK_SLOTS] <= changes->since) {
+			changes->slot |= BLOCK_SLOTS - 1;
+		} else if (changes->rechecks || table->versions[changes->slot] > changes->since) {
 			report_row(changes, call, report);
 			count++;
 		}

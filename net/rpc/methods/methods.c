@@ -18,7 +18,7 @@ static const struct method *const methods[] = {
 	&produce_by_key,    &read_compacted,
 	&keys_list,         &key_change_delete,
 	&key_change_rename, &lock_keys,
-	&produce_fenced,
+	&produce_fenced,    &watch_pace,
 };
 
 const struct method *method_find(const char *path)

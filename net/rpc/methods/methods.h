@@ -22,15 +22,15 @@ extern const struct method keys_get, keys_list, key_change_put, key_change_delet
 /* Replies with the records of a SERVICE_RANGE read. Unless the client supports `attributes`, the reply stops before the
  * first record that has any. */
 void range_reply(struct call *call, const struct service_read *read, bool attributes);
-extern const struct method watch_state;
+extern const struct method watch_state, watch_pace;
 /* Call before authorizing a Watch. A clog of 0.6.0 or older repeats a denied Watch for ever, with the token that it has
  * then, and ends its followers only when their logs disappear. So if that repetition will be denied too, this sends a
  * State without any log. */
 void watch_lapse(struct call *call);
 /* Sends watchers the changes that no callback reports. */
 void watch_tick(struct rpc *rpc);
-/* As watch_tick, without refreshing the members and the table of logs. table_only: only for watchers of all logs. */
-void watch_tell(struct rpc *rpc, bool table_only);
+/* Sends one watcher what has changed, if its pace allows that. */
+void watch_tell(struct call *call);
 extern const struct method command_flag, command_change_delivery;
 /* The other methods that wrap service_command. The last row has a NULL path. */
 extern const struct method command_methods[];

@@ -1,4 +1,4 @@
-/* watch: Watch of clog.v1.Clog: the state of the log and of the cluster. New records of the watched logs are told at the
+/* watch: Watch and SetPace of clog.v1.Clog: the state of the log and of the cluster. New records of the watched logs are told at the
  * request's pace, all else with the door's tick; and nothing before the client has taken what it was told last. */
 #include "net/rpc/methods/methods.h"
 
@@ -19,6 +19,7 @@
 
 struct watch {
 	Clog__V1__WatchRequest__Pace pace;
+	uint64_t id; /* as in the request */
 	uint64_t told_ms, urgent;
 	struct service_watch watch;
 	bool watching;
@@ -322,17 +323,16 @@ void watch_tick(struct rpc *rpc)
 	if (rpc->followed != NULL)
 		look(rpc);
 	changes_tick(rpc);
-	watch_tell(rpc, false);
+	for (struct call *call = rpc->followed, *next; call != NULL; call = next) {
+		next = call->waiting_next;
+		watch_tell(call);
+	}
 }
 
-void watch_tell(struct rpc *rpc, bool table_only)
+void watch_tell(struct call *call)
 {
-	for (struct call *call = rpc->followed, *next; call != NULL; call = next) {
-		const struct watch *watch = call->state;
-		next = call->waiting_next;
-		if ((!table_only || watch->changes.all) && is_due(call))
-			tell(call);
-	}
+	if (is_due(call))
+		tell(call);
 }
 
 /* ---- The method ---- */
@@ -384,6 +384,7 @@ static bool message(struct call *call, const void *data, size_t size)
 		return true;
 	watch->watching = true;
 	watch->pace = request->pace;
+	watch->id = request->id;
 	watch->with_mounts = request->with_mounts;
 	watch->takes_denials = request->takes_denials;
 	watch->wants_notes = request->with_notes;
@@ -428,3 +429,28 @@ const struct method watch_state = {.path = "/clog.v1.Clog/Watch",
                                    .more = more,
                                    .drain = call_shut_down,
                                    .stop = stop};
+
+/* ---- SetPace ---- */
+
+/* A proxy may send this call on another connection than the Watch, so the random id alone names that. */
+static bool set_pace(struct call *call, const void *data, size_t size)
+{
+	Clog__V1__SetPaceResponse response = CLOG__V1__SET_PACE_RESPONSE__INIT;
+	const Clog__V1__SetPaceRequest *request = call_unpack(call, &clog__v1__set_pace_request__descriptor, data,
+	                                                      size);
+	if (request == NULL)
+		return true;
+	struct call *found = request->id != 0 ? call->rpc->followed : NULL;
+	while (found != NULL && ((const struct watch *)found->state)->id != request->id)
+		found = found->waiting_next;
+	response.found = found != NULL;
+	if (found != NULL) {
+		((struct watch *)found->state)->pace = request->pace;
+		watch_tell(found);
+	}
+	call_reply(call, &response.base);
+	call_finish(call, STATUS_OK, NULL);
+	return true;
+}
+
+const struct method watch_pace = {.path = "/clog.v1.Clog/SetPace", .leave = METHOD_ANY, .message = set_pace};

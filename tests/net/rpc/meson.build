@@ -14,3 +14,6 @@ foreach name, more : {'limits': [], 'reflect': [], 'batch': [], 'bearer': [error
     implicit_include_directories: false, link_with: rpc_client_lib,
     dependencies: [door_dep, dependency('cmocka')] + more), suite: 'rpc')
 endforeach
+test('rpc_watch', executable('rpc_watch_test', 'watch_test.c', include_directories: root,
+  implicit_include_directories: false, link_with: rpc_client_lib, link_args: ['-Wl,--wrap=auth_authorize_any'],
+  dependencies: [door_dep, dependency('cmocka')]), suite: 'rpc')
