@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #define WARN_AGAIN_MS 60000u
 #define PARTITIONS_LISTED_MAX (2 * SERVICE_LOGS_MAX) /* per answer; only repeating a topic can reach it */
@@ -53,6 +54,7 @@ SCHEMA(answer, ANSWER);
 
 struct metadata {
 	uint32_t topic; /* the index in the answer of the next topic to auto-create */
+	bool listed;    /* list_all has given each topic its id and its number of partitions */
 	struct broker brokers[SERVICE_MEMBERS_MAX];
 	struct one_int32 replicas[SERVICE_MEMBERS_MAX], in_sync[SERVICE_MEMBERS_MAX];
 	struct partition partition; /* the fields that all partitions share */
@@ -156,14 +158,17 @@ static void finish(struct request *request)
 			topic->error = KAFKA_INVALID_REQUEST;
 		topic->operations = apis_operations(request, asked->with_operations && topic->error == KAFKA_OK,
 		                                    APIS_TOPIC, topic->name);
-		if (topic->error != KAFKA_OK ||
-		    !REQUEST_ARRAY(request, topic->partitions, topic_partitions(request->kafka, topic->name)))
+		if (topic->error != KAFKA_OK)
+			continue;
+		const uint32_t count = metadata->listed ? topic->partitions.count
+		                                        : topic_partitions(request->kafka, topic->name);
+		if (!REQUEST_ARRAY(request, topic->partitions, count))
 			continue;
 		/* Call a topic unknown only if the leader has confirmed that, because some clients then give up. */
 		if (topic->partitions.count == 0)
 			topic->error = request->confirmed ? KAFKA_UNKNOWN_TOPIC_OR_PARTITION
 			                                  : KAFKA_LEADER_NOT_AVAILABLE;
-		else
+		else if (!metadata->listed)
 			topic->id = topic_id(request->kafka, topic->name);
 		for (uint32_t i = 0; i < topic->partitions.count; i++) {
 			topic->partitions.items[i] = metadata->partition;
@@ -217,25 +222,61 @@ static void on_created(struct request *request)
 	create_missing(request);
 }
 
+/* A topic's logs besides its first. There is no gap among them if both numbers are equal. */
+struct further {
+	uint16_t count;
+	uint16_t highest;
+};
+
+/* Counts a log that is named TOPIC@N in the row of that topic's first log. */
+static void count_further(struct service *service, const char *name, struct further further[SERVICE_LOG_SLOTS])
+{
+	char topic[SERVICE_LOG_NAME_SIZE];
+	struct service_log first;
+	const uint32_t partition = (uint32_t)service_topic_of(name, topic);
+	if (partition == 0 || partition >= SERVICE_PARTITIONS_MAX || service_log_find(service, topic, &first) != 0)
+		return;
+	struct further *const row = &further[first.id % SERVICE_LOG_SLOTS];
+	row->count++;
+	row->highest = (uint16_t)MAX(row->highest, partition);
+}
+
+/* One pass over the logs finds all that the answer needs. Looking each topic up by name would take twice as long. */
 static void list_all(struct request *request)
 {
+	struct service *const service = request->kafka->service;
 	struct answer *answer = request->answer;
 	struct service_state state;
 	struct service_log log;
-	service_state(request->kafka->service, &state);
-	if (!REQUEST_ARRAY(request, answer->topics, state.log_count + 1)) {
+	struct further further[SERVICE_LOG_SLOTS] = {0};
+	service_state(service, &state);
+	uint32_t *const ids = request_allocate(request, (state.log_count + 1) * sizeof *ids);
+	if (ids == NULL || !REQUEST_ARRAY(request, answer->topics, state.log_count + 1)) {
 		request_respond(request);
 		return;
 	}
 	answer->topics.count = 0;
-	for (uint32_t slot = 0;
-	     answer->topics.count <= state.log_count && service_log_next(request->kafka->service, &slot, &log);) {
-		const bool shown = service_topic_flaw(log.name) == NULL &&
-		                   gate_has(&request->connection->caller, GATE_ANY, log.name);
-		const char *name = shown ? request_copy(request, log.name) : NULL;
-		if (name != NULL)
-			answer->topics.items[answer->topics.count++].name = name;
+	for (uint32_t slot = 0; answer->topics.count <= state.log_count && service_log_next(service, &slot, &log);) {
+		if (strchr(log.name, '@') != NULL) {
+			count_further(service, log.name, further);
+		} else if (strlen(log.name) <= SERVICE_TOPIC_SIZE_MAX &&
+		           gate_has(&request->connection->caller, GATE_ANY, log.name)) {
+			const char *const name = request_copy(request, log.name);
+			ids[answer->topics.count] = log.id;
+			if (name != NULL)
+				answer->topics.items[answer->topics.count++].name = name;
+		}
 	}
+	for (uint32_t i = 0; i < answer->topics.count; i++) {
+		struct topic *const topic = &answer->topics.items[i];
+		const struct further row = further[ids[i] % SERVICE_LOG_SLOTS];
+		if (topic_is_hidden(request->kafka, topic->name))
+			continue;
+		topic->partitions.count = row.count == row.highest ? 1U + row.count
+		                                                   : topic_partitions(request->kafka, topic->name);
+		topic->id = topic_id_from(state.cluster, ids[i]);
+	}
+	((struct metadata *)request->state)->listed = true;
 	finish(request);
 }
 

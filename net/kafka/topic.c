@@ -64,18 +64,25 @@ int16_t topic_check(struct request *request, unsigned action, const char *topic)
 #define ID_WORD 0x636c6f67 /* "clog", so no id begins with a dash in base64, which tools would parse as an option */
 enum { ID_CLUSTER_AT = 4, ID_LOG_AT = 12, ID_LOG_SIZE = 4 };
 
-struct schema_uuid topic_id(const struct kafka *kafka, const char *topic)
+struct schema_uuid topic_id_from(uint64_t cluster, uint32_t log)
 {
 	struct schema_uuid id = {0};
-	struct service_state state;
-	struct service_log log;
-	service_state(kafka->service, &state);
-	if (state.cluster == 0 || service_partition(kafka->service, topic, 0, &log) != 0)
+	if (cluster == 0)
 		return id;
 	schema_store(id.bytes, ID_CLUSTER_AT, ID_WORD);
-	schema_store(id.bytes + ID_CLUSTER_AT, sizeof state.cluster, (int64_t)state.cluster);
-	schema_store(id.bytes + ID_LOG_AT, ID_LOG_SIZE, log.id);
+	schema_store(id.bytes + ID_CLUSTER_AT, sizeof cluster, (int64_t)cluster);
+	schema_store(id.bytes + ID_LOG_AT, ID_LOG_SIZE, log);
 	return id;
+}
+
+struct schema_uuid topic_id(const struct kafka *kafka, const char *topic)
+{
+	struct service_state state;
+	struct service_log log;
+	if (service_partition(kafka->service, topic, 0, &log) != 0)
+		return (struct schema_uuid){0};
+	service_state(kafka->service, &state);
+	return topic_id_from(state.cluster, log.id);
 }
 
 bool topic_id_is_none(const struct schema_uuid *id)
