@@ -6,13 +6,13 @@
 #include <stdlib.h>
 #include <sys/random.h>
 
-#define MESSAGE_SIZE_MAX 256U /* bytes of a request or a response */
+#define PACE_SIZE_MAX 256U /* bytes of a request or a response */
 
 /* The SetPace calls for one Watch. Only one runs at a time, so that a proxy cannot reorder them. */
 struct pace_call {
 	struct exchange exchange; /* first */
 	uint64_t id;
-	unsigned char body[FRAMING_HEAD_SIZE + MESSAGE_SIZE_MAX];
+	unsigned char body[FRAMING_HEAD_SIZE + PACE_SIZE_MAX];
 };
 
 static bool is_confirmed(const struct exchange *exchange)
@@ -36,7 +36,7 @@ static void ended(struct exchange *exchange)
 }
 
 static const struct exchange_kind kind = {
-	.path = "/clog.v1.Clog/SetPace", .answer_size_max = MESSAGE_SIZE_MAX, .ended = ended};
+	.path = "/clog.v1.Clog/SetPace", .answer_size_max = PACE_SIZE_MAX, .ended = ended};
 
 uint64_t pace_begin(struct client *client)
 {

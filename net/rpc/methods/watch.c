@@ -1,5 +1,5 @@
-/* watch: Watch and SetPace of clog.v1.Clog: the state of the log and of the cluster. New records of the watched logs are told at the
- * request's pace, all else with the door's tick; and nothing before the client has taken what it was told last. */
+/* watch: Watch and SetPace of clog.v1.Clog: the state of the log and of the cluster. New records of the watched logs
+ * are reported at the request's pace, all else at the tick; and nothing until the client has taken the last report. */
 #include "net/rpc/methods/methods.h"
 
 #include "base/buffer/buffer.h"

@@ -1,4 +1,4 @@
-/* What a Watch of all logs costs the member, counted in logs that it looks at and rights that it checks; and SetPace. */
+/* SetPace, and what a Watch of all logs costs, counted in logs that the member looks at and rights that it checks. */
 #include "tests/net/rpc/client.h"
 
 #include "proto/clog.pb-c.h"
