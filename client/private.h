@@ -33,7 +33,6 @@
 
 #define CLIENT_TICK_MS 50u          /* how often times are looked at */
 #define CLIENT_REST_MS 1000u        /* the same once nothing has been under way for so long */
-#define CLIENT_UNUSED_MS 10000u     /* see CLIENT_ADAPTIVE */
 #define CLIENT_CONNECT_MS 2000u     /* until which an address has to answer, TLS included */
 #define CLIENT_SILENCE_MS 5000u     /* without an acknowledgement of sent bytes the server is gone */
 #define CLIENT_PING_MS 1000u        /* after so long without a byte a server that owes an answer is asked for one; */
@@ -374,10 +373,11 @@ void known_finish(struct known_readers *known);
 
 struct view {
 	struct exchange exchange; /* first */
-	unsigned char body[FRAMING_HEAD_SIZE + CLIENT_LOG_SIZE + SERVICE_MOUNT_PLACE_SIZE + 32];
+	unsigned char body[FRAMING_HEAD_SIZE + CLIENT_LOG_SIZE + SERVICE_MOUNT_PLACE_SIZE + 48];
 	bool known;
 	bool chains; /* State.chains */
 	enum client_pace pace, asked_pace; /* by the options; of the Watch that is under way */
+	struct pace_call *pace_call;       /* pace.c's; NULL: the Watch's pace cannot be changed */
 	bool behind;                       /* it has begun to follow, and no state has come since */
 	uint64_t compression_entry;        /* as of which state.compresses is known */
 	uint64_t used_ms;                  /* when a log was last looked at or watched */

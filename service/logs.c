@@ -15,6 +15,11 @@ int service_log(struct service *service, uint32_t id, struct service_log *log)
 	return service->ops->log_at(service, id % SERVICE_LOG_SLOTS, log) && log->id == id ? 0 : -EIDRM;
 }
 
+bool service_log_at(struct service *service, uint32_t slot, struct service_log *log)
+{
+	return service->ops->log_at(service, slot, log);
+}
+
 int service_log_find(struct service *service, const char *name, struct service_log *log)
 {
 	if (strcmp(name, SERVICE_DEFAULT_LOG_NAME) == 0)

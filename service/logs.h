@@ -116,6 +116,8 @@ static inline uint64_t service_part_span_ns(const struct service_log *log)
 
 /* Gives the log with the id, in constant time. -EIDRM; never for the default log. */
 int service_log(struct service *service, uint32_t id, struct service_log *log);
+/* Gives the log in a slot (its id modulo SERVICE_LOG_SLOTS), in constant time. False if the slot is vacant. */
+bool service_log_at(struct service *service, uint32_t slot, struct service_log *log);
 /* Gives the log with the name. -ENOENT, also for one that was just created at another member (see SERVICE_FIND_LOG). */
 int service_log_find(struct service *service, const char *name, struct service_log *log);
 /* Lists the logs by slot (id modulo SERVICE_LOG_SLOTS), the default log first: gives the first one in *slot or above,

@@ -82,6 +82,8 @@ struct watched_changes {
 struct watched_top {
 	struct service_watch watch;
 	struct entries entries;
+	struct folder_entry *slots[SERVICE_LOG_SLOTS]; /* the entries that exist, by their log's slot */
+	bool checked[SERVICE_LOG_SLOTS];               /* the slot is known to agree with the list of logs */
 	size_t size;        /* bytes that `entries` uses; SERVICE_LOGS_MAX bounds it */
 	bool changed;       /* the list of logs may differ from `entries` */
 	bool doubts;        /* logs may have been created or removed before this process built the table */

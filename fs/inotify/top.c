@@ -11,34 +11,65 @@
 
 #define TOP_STAND_IN ".logs"
 
-static void take_log(struct entries *entries, struct folder_entry *entry, uint32_t id)
+/* Notes that an entry's log is gone. The entry may be NULL. */
+static void vacate(struct watched_top *top, struct folder_entry *entry)
 {
-	entry->pass = entries->pass;
-	if (entry->state.exists && entry->state.version == id)
+	if (entry == NULL)
 		return;
-	entry->state.replaced = entry->state.announced;
+	const uint32_t slot = entry->state.version % SERVICE_LOG_SLOTS;
+	if (top->slots[slot] == entry)
+		top->slots[slot] = NULL;
+	top->checked[slot] = false;
+	entry->state.version = ENTRY_NO_VERSION;
+	entry->state.exists = false;
+	entries_set_due(&top->entries, entry, true);
+}
+
+/* Notes that the log with the entry's name has this id. */
+static void occupy(struct watched_top *top, struct folder_entry *entry, uint32_t id)
+{
+	const uint32_t slot = id % SERVICE_LOG_SLOTS;
+	vacate(top, entry);
+	vacate(top, top->slots[slot]);
+	top->slots[slot] = entry;
+	top->checked[slot] = false;
 	entry->state.version = id;
 	entry->state.exists = true;
-	entries_set_due(entries, entry, true);
+	entry->state.replaced = entry->state.announced;
+}
+
+/* Returns false if there was no memory for the name. */
+static bool compare_slot(struct inotify *inotify, uint32_t slot, bool tells)
+{
+	struct watched_top *const top = &inotify->top;
+	struct service_log log;
+	const bool exists = service_log_at(inotify->fs->service, slot, &log);
+	if (exists && top->slots[slot] != NULL && top->slots[slot]->state.version == log.id)
+		return true;
+	vacate(top, top->slots[slot]);
+	if (!exists)
+		return true;
+	struct folder_entry *entry = entries_find(&top->entries, log.name);
+	entry = entry != NULL ? entry : entries_add(&top->entries, log.name);
+	if (entry == NULL)
+		return false;
+	occupy(top, entry, log.id);
+	entry->state.announced |= !tells;
+	entries_set_due(&top->entries, entry, tells);
+	return true;
 }
 
 /* Updates the table from the list of logs. With `tells` each difference gets an event; otherwise none does. */
 static void compare(struct inotify *inotify, bool tells)
 {
 	struct watched_top *const top = &inotify->top;
-	struct service_log log;
 	top->changed = false;
-	top->entries.pass++;
-	for (uint32_t slot = 1; service_log_next(inotify->fs->service, &slot, &log);) {
-		struct folder_entry *entry = entries_find(&top->entries, log.name);
-		entry = entry != NULL ? entry : entries_add(&top->entries, log.name);
-		top->owes_nameless |= entry == NULL;
-		if (entry != NULL && tells)
-			take_log(&top->entries, entry, log.id);
-		else if (entry != NULL)
-			entry->state = (struct entry_state){.version = log.id, .exists = true, .announced = true};
+	for (uint32_t slot = 1; slot < SERVICE_LOG_SLOTS; slot++) {
+		if (top->checked[slot])
+			continue;
+		top->checked[slot] = compare_slot(inotify, slot, tells);
+		top->owes_nameless |= !top->checked[slot];
 	}
-	entries_sweep(&top->entries, 0, true);
 }
 
 static void changed(void *arg)
@@ -48,13 +79,31 @@ static void changed(void *arg)
 	inotify_wake(inotify);
 }
 
+static void on_list(void *arg)
+{
+	struct inotify *const inotify = arg;
+	for (uint32_t slot = 0; (slot = service_changed_slot(inotify->fs->service, slot + 1)) < SERVICE_LOG_SLOTS;)
+		inotify->top.checked[slot] = false;
+	changed(inotify);
+}
+
+/* Gives slots to the entries that a hand-over has restored. */
+static void place_loaded(struct watched_top *top, const struct entry_list *list)
+{
+	for (struct folder_entry *entry = TAILQ_FIRST(list); entry != NULL; entry = TAILQ_NEXT(entry, link))
+		if (entry->state.exists)
+			top->slots[entry->state.version % SERVICE_LOG_SLOTS] = entry;
+}
+
 void top_start(struct inotify *inotify, bool loaded)
 {
 	struct watched_top *const top = &inotify->top;
+	place_loaded(top, &top->entries.told);
+	place_loaded(top, &top->entries.due);
 	if (!loaded)
 		compare(inotify, false);
 	top->doubts = !loaded && inotify->fs->taken;
-	service_watch_list(inotify->fs->service, &top->watch, changed, inotify);
+	service_watch_list(inotify->fs->service, &top->watch, on_list, inotify);
 	if (inotify->fs->taken)
 		changed(inotify);
 }
@@ -81,10 +130,12 @@ void inotify_note_log(struct fs *fs, const char *name, uint32_t id, bool created
 	/* Leave an announced entry alone: watchers must first learn that the previous log of this name is gone. */
 	if (entry == NULL || (created && entry->state.announced))
 		return;
-	entry->state.version = id;
-	entry->state.exists = entry->state.announced = created;
+	if (created)
+		occupy(&fs->inotify->top, entry, id);
+	else
+		vacate(&fs->inotify->top, entry);
+	entry->state.announced = created;
 	entry->state.replaced = false;
-	entries_set_due(entries, entry, true);
 	changed(fs->inotify);
 }
 

@@ -304,6 +304,8 @@ uint32_t topic_partitions(const struct kafka *kafka, const char *topic);
 int16_t topic_check(struct request *request, unsigned action, const char *topic);
 /* A topic's id, even if it is hidden. All zeros if it does not exist or this member does not know its cluster's id. */
 struct schema_uuid topic_id(const struct kafka *kafka, const char *topic);
+/* The same from the ids of the cluster and of the first partition's log. */
+struct schema_uuid topic_id_from(uint64_t cluster, uint32_t log);
 bool topic_id_is_none(const struct schema_uuid *id);
 /* Finds a topic's name by its id. Returns Kafka's code. Sets *topic only if the caller may see the topic; the name
  * lives as long as the request. */

@@ -27,48 +27,74 @@ static void sort_topics(struct listing *listing)
 		qsort(listing->topics.data, listing_topic_count(listing), sizeof(struct listed_topic), compare_topics);
 }
 
-/* Adds the topic that begins with this log. Rights are checked once, since a topic's name covers all its partitions. */
+/* Adds the topic that begins with this log, without its further partitions. Rights are checked once, since a topic's
+ * name covers all its partitions. */
 static int add_topic(struct listing *listing, const struct service_log *log)
 {
-	struct listed_topic topic = {.shows_readers = gate_has(listing->caller, GATE_SEE_READERS, log->name)};
+	struct listed_topic topic = {.log = log->id,
+	                             .shows_readers = gate_has(listing->caller, GATE_SEE_READERS, log->name)};
 	memcpy(topic.name, log->name, strlen(log->name) + 1);
-	if (service_topic_flaw(log->name) == NULL)
-		topic.sum = service_topic(listing->caller->service, log->name);
-	else
-		service_topic_add(&topic.sum, log);
+	service_topic_add(&topic.sum, log);
 	return buffer_add(&listing->topics, &topic, sizeof topic);
+}
+
+/* Adds the further partitions to a topic's totals, unless it has them. */
+static void add_partitions(struct listing *listing, struct listed_topic *topic)
+{
+	struct service_log log;
+	if (topic->sum.partitions > 1 || service_topic_flaw(topic->name) != NULL)
+		return;
+	while (service_partition(listing->caller->service, topic->name, (int32_t)topic->sum.partitions, &log) == 0)
+		service_topic_add(&topic->sum, &log);
 }
 
 int listing_add_one(struct listing *listing, const char *name)
 {
 	struct service_log log;
-	return service_log_find(listing->caller->service, name, &log) == 0 ? add_topic(listing, &log) : 0;
+	if (service_log_find(listing->caller->service, name, &log) != 0)
+		return 0;
+	const int rc = add_topic(listing, &log);
+	if (rc == 0)
+		add_partitions(listing, listing_topic(listing, listing_topic_count(listing) - 1));
+	return rc;
 }
 
-/* With first_partitions, adds each topic by its partition 0. Without, adds the other logs that no listed topic has. */
-static int add_logs(struct listing *listing, const char *prefix, bool first_partitions)
+/* Adds a log TOPIC@N to its topic, which is among the first `count`; or as a row of its own, if no topic has it. */
+static int add_further(struct listing *listing, const struct service_log *log, size_t count)
 {
-	const size_t count = listing_topic_count(listing), size = strlen(prefix);
 	char name[SERVICE_LOG_NAME_SIZE];
-	struct service_log log;
-	int rc = 0;
-	for (uint32_t slot = 0; rc == 0 && service_log_next(listing->caller->service, &slot, &log);) {
-		const int32_t partition = service_topic_of(log.name, name);
-		if (strncmp(log.name, prefix, size) != 0 || (partition == 0) != first_partitions)
-			continue;
-		const struct listed_topic *topic = find_topic(listing, name, count);
-		if ((topic == NULL || (uint32_t)partition >= topic->sum.partitions) &&
-		    gate_has(listing->caller, GATE_ANY, log.name))
-			rc = add_topic(listing, &log);
-	}
-	sort_topics(listing);
-	return rc;
+	const uint32_t partition = (uint32_t)service_topic_of(log->name, name);
+	struct listed_topic *const topic = find_topic(listing, name, count);
+	if (topic != NULL)
+		add_partitions(listing, topic);
+	if (topic != NULL && partition < topic->sum.partitions)
+		return 0;
+	return gate_has(listing->caller, GATE_ANY, log->name) ? add_topic(listing, log) : 0;
 }
 
 int listing_add_all(struct listing *listing, const char *prefix)
 {
-	const int rc = add_logs(listing, prefix, true);
-	return rc == 0 ? add_logs(listing, prefix, false) : rc;
+	struct service *const service = listing->caller->service;
+	const size_t size = strlen(prefix);
+	bool further[SERVICE_LOG_SLOTS] = {0};
+	struct service_log log;
+	int rc = 0;
+	for (uint32_t slot = 0; rc == 0 && service_log_next(service, &slot, &log);) {
+		if (strncmp(log.name, prefix, size) != 0)
+			continue;
+		if (strchr(log.name, '@') != NULL)
+			further[log.id % SERVICE_LOG_SLOTS] = true;
+		else if (gate_has(listing->caller, GATE_ANY, log.name))
+			rc = add_topic(listing, &log);
+	}
+	sort_topics(listing);
+	const size_t count = listing_topic_count(listing);
+	for (uint32_t slot = 0; rc == 0 && slot < SERVICE_LOG_SLOTS; slot++)
+		if (further[slot] && service_log_at(service, slot, &log))
+			rc = add_further(listing, &log, count);
+	if (listing_topic_count(listing) > count)
+		sort_topics(listing);
+	return rc;
 }
 
 bool listing_log(const struct listing *listing, const struct listed_topic *topic, uint32_t partition,
@@ -76,7 +102,7 @@ bool listing_log(const struct listing *listing, const struct listed_topic *topic
 {
 	struct service *service = listing->caller->service;
 	if (partition == 0)
-		return service_log_find(service, topic->name, log) == 0;
+		return service_log(service, topic->log, log) == 0;
 	return partition < topic->sum.partitions &&
 	       service_partition(service, topic->name, (int32_t)partition, log) == 0;
 }

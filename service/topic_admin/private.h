@@ -22,6 +22,7 @@ int check_no_group(const struct service_topic_request *request, struct clog_erro
 /* A row of a listing: a topic, or a log that belongs to no topic that the caller can see. */
 struct listed_topic {
 	char name[SERVICE_LOG_NAME_SIZE];
+	uint32_t log; /* the id of its first log */
 	struct service_topic sum;
 	bool shows_readers;
 	size_t first_group, group_count; /* the range of its rows in listing->groups */

@@ -120,6 +120,7 @@ folders = {
     'kafka_tools': 180,
     'kafka_versions': 120,
     'kafka_wire': 180,
+    'listings': 120,
     'topics': 180,
   },
   'keys': {

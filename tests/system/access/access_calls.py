@@ -165,7 +165,8 @@ ROWS = {
 
     "find the members, as every client does": Row(
         mount=cat("status/", "help errors"),
-        grpc=[("GetServers", {}), ("Watch", {})], kafka=[("describe_cluster",), ("reassignments",)],
+        grpc=[("GetServers", {}), ("Watch", {}), ("SetPace", {})],
+        kafka=[("describe_cluster",), ("reassignments",)],
         clog=["status", "member list", "compression"]),
     "read the status and the metrics": Row(
         mount=[*cat("status/", "health metrics version config term commit level compression"),
