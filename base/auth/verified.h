@@ -8,8 +8,8 @@
 
 #include "base/auth/web_token.h"
 
-/* The table has room for more than twice as many tokens as HTTP and gRPC have connections. */
-#define VERIFIED_SETS 512U
+/* The table has room for twice as many tokens as HTTP and gRPC have connections. */
+#define VERIFIED_SETS 1024U
 #define VERIFIED_WAYS 16U /* tokens in a set; a further one replaces the least recently used */
 
 /* All zeros at first. */

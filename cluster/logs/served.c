@@ -170,6 +170,15 @@ int served_load(struct cluster *cluster)
 	return 0;
 }
 
+/* A compacted log shows how much its companion keeps, so it changes with that. */
+static void mark_changed(struct cluster *cluster, uint32_t id)
+{
+	const struct catalog_row *row = catalog_row(&cluster->logs.served, id);
+	service_mark_log(&cluster->service, id);
+	if (row != NULL && row->is_companion && row->agenda.reader == 0)
+		service_mark_log(&cluster->service, row->kept.owner);
+}
+
 static void mark_grown(struct cluster *cluster, const struct catalog_change *change)
 {
 	if (change == NULL) {
@@ -178,7 +187,7 @@ static void mark_grown(struct cluster *cluster, const struct catalog_change *cha
 	}
 	const struct log_run *runs = change->data;
 	for (size_t i = 0; change->header.type == LOG_RECORDS && i < change->size / sizeof *runs; i++)
-		service_mark_log(&cluster->service, runs[i].log);
+		mark_changed(cluster, runs[i].log);
 }
 
 static void follow_command(struct cluster *cluster, const struct control *control)
@@ -195,7 +204,7 @@ static void follow_command(struct cluster *cluster, const struct control *contro
 	uint64_t position;
 	const uint64_t offset = catalog_floor(&cluster->logs.served, control->log, &position);
 	log_archive_trim(cluster->log, control->log, offset, position);
-	service_mark_log(&cluster->service, control->log);
+	mark_changed(cluster, control->log);
 	if (control->type == CONTROL_CREATE_LOG || control->type == CONTROL_REMOVE_LOG)
 		service_mark_list(&cluster->service);
 	if (control->type == CONTROL_LEVEL)

@@ -73,7 +73,7 @@ void changes_tick(struct rpc *rpc)
 	struct service_state state;
 	if (table == NULL)
 		return;
-	/* The service does not announce all changes of a log's start, or of the amount that compaction has kept. */
+	/* A member that catches up may learn of a trim before its entry, and the service does not announce that. */
 	for (uint32_t i = 0; i < SWEEP_SLOTS && i < table->top; i++) {
 		table->swept = table->swept % table->top + 1;
 		compare(rpc, table->swept);
