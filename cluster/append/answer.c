@@ -135,8 +135,24 @@ static void unsettle(struct cluster *cluster, uint64_t entry, struct batch *befo
 	}
 }
 
+void append_take(struct cluster *cluster, const struct log_frame *frame)
+{
+	/* The table stays empty until a repair, whose replay then fills it. */
+	if (cluster->machine_broken && !MUTANT(DEDUP_TRUSTS_DAMAGE))
+		dedup_clear(&cluster->appends.dedup);
+	else
+		dedup_take(&cluster->appends.dedup, &cluster->machine, frame, cluster_now(cluster));
+}
+
+void append_installed(struct cluster *cluster)
+{
+	if (!MUTANT(DEDUP_SURVIVES_SNAPSHOT))
+		dedup_clear(&cluster->appends.dedup);
+}
+
 void append_cut(struct cluster *cluster, uint64_t first)
 {
+	dedup_cut(&cluster->appends.dedup, first);
 	unsettle(cluster, first - 1, BATCH_FIRST(cluster, BATCH_WAITING));
 	produce_sort(cluster);
 }
@@ -145,6 +161,7 @@ void append_leader_changed(struct cluster *cluster)
 {
 	struct batch *waiting = BATCH_FIRST(cluster, BATCH_WAITING);
 	cluster->appends.session.asked = false;
+	dedup_elected(&cluster->appends.dedup, cluster_now(cluster));
 	spans_leave(cluster);
 	guard_forget(cluster);
 	while (BATCH_FIRST(cluster, BATCH_PROPOSED) != NULL)
@@ -203,6 +220,7 @@ void append_finish(struct cluster *cluster)
 	pool_finish(&cluster->appends.backlog.count);
 	pool_finish(&cluster->appends.backlog.size);
 	producers_finish(&cluster->appends.gathered);
+	dedup_clear(&cluster->appends.dedup);
 }
 
 void append_fail(struct cluster *cluster)

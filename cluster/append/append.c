@@ -156,6 +156,7 @@ void append_init(struct cluster *cluster)
 	                       POOL_SIZES(CLUSTER_QUEUE_COUNT_MAX)},
 		.size.rule = {"append_bytes", "too much data waiting to be appended at this member (at most 64 MiB)",
 	                      -EAGAIN, POOL_SIZES(CLUSTER_QUEUE_SIZE_MAX)}};
+	dedup_init(&cluster->appends.dedup);
 }
 
 int append_op(struct service *service, struct service_append *append, const struct service_batch *records)

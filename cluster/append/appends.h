@@ -15,6 +15,7 @@
 #include "cluster/append/batch.h"
 #include "cluster/append/spans.h"
 #include "cluster/machine/control.h"
+#include "cluster/machine/dedup.h"
 #include "cluster/machine/producers.h"
 #include "cluster/message.h"
 #include "service/backlog.h"
@@ -39,6 +40,7 @@ struct appends {
 	struct service_backlog backlog; /* its size includes the batches that other members have forwarded */
 	struct rounds rounds; /* the latest entries with traced appends */
 	struct session session;
+	struct dedup dedup;           /* clients' sessions, also those that the state machine has evicted */
 	uint64_t produced_count;      /* counts the batches of producers, to number them */
 	struct producers gathered;    /* the producers' rows that the next frame will change */
 	struct service_command raise; /* raises the cluster's level for a waiting batch */
@@ -77,6 +79,10 @@ void append_doubt(struct cluster *cluster, struct batch *batch, int status, uint
 void append_doubts_begin(struct cluster *cluster);
 void append_doubts_settle(struct cluster *cluster);
 void append_doubts_forget(struct cluster *cluster);
+/* Call this with each entry of the Raft log, just before the state machine takes it in. */
+void append_take(struct cluster *cluster, const struct log_frame *frame);
+/* Call this when a snapshot replaces the Raft log. */
+void append_installed(struct cluster *cluster);
 /* Call this when the Raft log was truncated from entry `first` on. It retries the batches whose answers depended on
  * those entries, before another leader's entries with the same numbers arrive. */
 void append_cut(struct cluster *cluster, uint64_t first);

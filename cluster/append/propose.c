@@ -21,14 +21,24 @@ static bool has_room(struct cluster *cluster, uint32_t size)
 	return false;
 }
 
+static const struct dedup_session *remembered(const struct cluster *cluster, const struct batch *batch)
+{
+	return dedup_lookup(&cluster->appends.dedup, &cluster->machine, batch->session, batch->key);
+}
+
 /* Looks up a batch's sequence number in its session, to learn whether it is new or was appended before. */
 static enum machine_answer find(const struct cluster *cluster, const struct batch *batch, struct machine_result *result)
 {
 	/* If the session began before damaged entries, the state machine may not know all its records. */
 	if (cluster->machine_broken && batch->session <= cluster->broken_entry)
 		return MACHINE_ENDED;
-	return machine_find(&cluster->machine, batch->session, batch->key, batch->sequence,
-	                    log_frame_count(batch->frame), result);
+	const uint32_t count = log_frame_count(batch->frame);
+	const enum machine_answer answer = machine_find(&cluster->machine, batch->session, batch->key, batch->sequence,
+	                                                count, result);
+	if (answer != MACHINE_ENDED || MUTANT(DEDUP_UNUSED))
+		return answer;
+	return dedup_find(&cluster->appends.dedup, remembered(cluster, batch), batch->sequence, count,
+	                  cluster_now(cluster), result);
 }
 
 /* Whether the batch repeats one that is in the log, and must wait while its offsets are read from that entry. */
@@ -104,6 +114,8 @@ static bool is_chained(const struct batch *batch)
 static bool follows_previous(const struct cluster *cluster, const struct batch *batch, uint64_t offset)
 {
 	const struct machine_result *previous = machine_previous(&cluster->machine, batch->session, batch->sequence);
+	if (previous == NULL && !MUTANT(DEDUP_BREAKS_CHAINS))
+		previous = dedup_previous(remembered(cluster, batch), batch->sequence);
 	if (previous == NULL || previous->offset >= LOG_RUN_VOID)
 		return MUTANT(CHAIN_IGNORED);
 	return batch->expected == SERVICE_AFTER_PREVIOUS || previous->offset + previous->count == offset;

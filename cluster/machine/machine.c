@@ -4,6 +4,7 @@
 #include "cluster/machine/configuration.h"
 #include "cluster/machine/control.h"
 #include "cluster/machine/names.h"
+#include "cluster/machine/results.h"
 #include "cluster/mutant.h"
 
 #include <assert.h>
@@ -105,34 +106,6 @@ bool machine_span_ok(uint64_t first, uint32_t count)
 	return count > 0 && first <= UINT64_MAX - count;
 }
 
-/* The lowest result that ends above the sequence. */
-static uint32_t place_of(const struct machine_session *session, uint64_t sequence)
-{
-	uint32_t place = session->count;
-	while (place > 0 && session->results[place - 1].sequence + session->results[place - 1].count > sequence)
-		place--;
-	return place;
-}
-
-/* Whether the result at the place, of place_of(first), has sequences from first on. */
-static bool overlaps(const struct machine_session *session, uint32_t place, uint64_t first, uint32_t count)
-{
-	return place < session->count && session->results[place].sequence < first + count;
-}
-
-static void insert(struct machine_session *session, uint32_t place, const struct machine_result *result)
-{
-	struct machine_result *results = session->results;
-	if (session->count < MACHINE_RESULTS_MAX) {
-		memmove(results + place + 1, results + place, (session->count - place) * sizeof *results);
-		results[place] = *result;
-		session->count++;
-	} else if (place > 0) {
-		memmove(results, results + 1, (place - 1) * sizeof *results);
-		results[place - 1] = *result;
-	}
-}
-
 static void copy_session(struct machine_session *to, const struct machine_session *from)
 {
 	to->id = from->id;
@@ -142,9 +115,9 @@ static void copy_session(struct machine_session *to, const struct machine_sessio
 	memcpy(to->results, from->results, from->count * sizeof *from->results);
 }
 
-/* Takes in what a row says of the records from the offset on. */
-static int apply_row(struct machine *machine, uint64_t entry, uint64_t offset, const struct log_session *row)
+static int apply_row(struct machine *machine, uint64_t entry, const struct results_walk *walk)
 {
+	const struct log_session *row = &walk->row;
 	if (row->session == 0)
 		return 0;
 	if (row->sequence == 0 || !machine_span_ok(row->sequence, row->count))
@@ -156,13 +129,7 @@ static int apply_row(struct machine *machine, uint64_t entry, uint64_t offset, c
 		copy_session(&((struct slot *)session)->before, session);
 		session->used = entry;
 	}
-	uint32_t place = place_of(session, row->sequence);
-	if (overlaps(session, place, row->sequence, row->count) && !MUTANT(RETRY_IS_NEW))
-		return -EBADMSG;
-	const struct machine_result result = {
-		.sequence = row->sequence, .offset = offset, .entry = entry, .count = row->count};
-	insert(session, place, &result);
-	return 0;
+	return results_add(session->results, &session->count, walk, entry) ? 0 : -EBADMSG;
 }
 
 /* Makes the sessions that the entry has changed what they were before it. */
@@ -174,36 +141,6 @@ static void undo(struct machine *machine, uint64_t entry)
 }
 
 /* ---- Entries ---- */
-
-/* Goes through the session rows of a frame. All zeros is before the first one. */
-struct walk {
-	uint32_t taken;
-	struct log_session row;
-	uint32_t run, place; /* of the row's first record: in that run, or else in the frame */
-	uint64_t offset;     /* of that record */
-	bool produced;       /* the row is a producer's; then: */
-	struct producers_batch batch;
-	bool aligned; /* it has a run of its own */
-};
-
-static bool walk_on(struct walk *walk, const struct log_frame *frame)
-{
-	const struct log_run *runs;
-	const uint32_t run_count = log_frame_runs(frame, &runs);
-	if (walk->taken == log_frame_sessions(frame))
-		return false;
-	walk->place += walk->row.count;
-	log_frame_session(frame, walk->taken++, &walk->row);
-	for (; walk->run < run_count && walk->place >= runs[walk->run].count; walk->run++)
-		walk->place -= runs[walk->run].count;
-	const struct log_run *run = walk->run < run_count ? &runs[walk->run] : NULL;
-	walk->offset = (run != NULL ? run->offset : log_frame_header(frame)->first_offset) + walk->place;
-	walk->produced = producers_of_session(&walk->row, &walk->batch.producer);
-	walk->aligned = run != NULL && walk->place == 0 && run->count == walk->row.count;
-	walk->batch.log = run != NULL ? run->log : 0;
-	walk->batch.count = walk->row.count;
-	return true;
-}
 
 /* Damage may hide the entry that raised the level. */
 static bool has_level(const struct machine *machine, uint32_t level)
@@ -217,9 +154,9 @@ static int apply_records(struct machine *machine, const struct log_frame *frame,
 	int produced = 0;
 	if (header->count > UINT64_MAX - header->first_offset)
 		return -EBADMSG;
-	for (struct walk walk = {0}; walk_on(&walk, frame); produced += walk.produced) {
+	for (struct results_walk walk = {0}; results_walk_on(&walk, frame); produced += walk.produced) {
 		if (walk.produced ? !walk.aligned || !has_level(machine, PRODUCERS_LEVEL)
-		                  : apply_row(machine, header->entry, walk.offset, &walk.row) != 0) {
+		                  : apply_row(machine, header->entry, &walk) != 0) {
 			undo(machine, header->entry);
 			return -EBADMSG;
 		}
@@ -229,7 +166,7 @@ static int apply_records(struct machine *machine, const struct log_frame *frame,
 
 static void note_producers(struct producers *table, const struct log_frame *frame)
 {
-	for (struct walk walk = {0}; walk_on(&walk, frame);)
+	for (struct results_walk walk = {0}; results_walk_on(&walk, frame);)
 		if (walk.produced && walk.offset < LOG_RUN_VOID)
 			producers_note(table, producers_find(table, walk.batch.producer.id, walk.batch.log), &walk.batch,
 			               walk.offset);
@@ -454,20 +391,11 @@ enum machine_answer machine_find(const struct machine *machine, uint64_t session
 		return MACHINE_ENDED;
 	if (found->key != key && !MUTANT(KEY_NOT_CHECKED))
 		return MACHINE_INVALID;
-	uint32_t place = place_of(found, sequence);
-	if (overlaps(found, place, sequence, count)) {
-		if (found->results[place].sequence != sequence || found->results[place].count != count)
-			return MACHINE_INVALID;
-		*result = found->results[place];
-		return MACHINE_KNOWN;
-	}
-	return place == 0 && found->count == MACHINE_RESULTS_MAX ? MACHINE_UNKNOWN : MACHINE_NEW;
+	return results_find(found->results, found->count, sequence, count, result);
 }
 
 const struct machine_result *machine_previous(const struct machine *machine, uint64_t session, uint64_t sequence)
 {
 	const struct machine_session *found = find_session(machine, session);
-	const uint32_t place = found != NULL ? place_of(found, sequence) : 0;
-	const struct machine_result *result = place > 0 ? &found->results[place - 1] : NULL;
-	return result != NULL && result->sequence + result->count == sequence ? result : NULL;
+	return found != NULL ? results_previous(found->results, found->count, sequence) : NULL;
 }

@@ -12,7 +12,7 @@
 #include "service/service.h"
 
 #ifndef CLOG_SIMULATED
-#define MACHINE_SESSIONS_MAX 512u /* a session that is opened past this ends one */
+#define MACHINE_SESSIONS_MAX 512u /* a session that is opened past this evicts one; see dedup.h */
 /* Sessions of members' own that clients' give way to when there are too many; of more than that, members have ended. */
 #define MACHINE_OWN_SESSIONS_MAX 128u
 #else /* In a simulation (mutant.h) sessions end, too. */

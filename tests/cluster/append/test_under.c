@@ -46,9 +46,11 @@ static int append(size_t i, uint64_t sequence, const char *text)
 	return status == 0 ? (int)sent.append.first_offset : status;
 }
 
-/* So many other sessions are opened that the first one ends. */
+/* So many other sessions are opened that the first one ends. The members have no room to remember it. */
 static void end_session(size_t i)
 {
+	for (size_t k = 0; k < several.count; k++)
+		several_cluster(&several, k)->appends.dedup.size_max = 0;
 	for (unsigned k = 0; k < MACHINE_SESSIONS_MAX; k++)
 		open_session(i, 1);
 }
