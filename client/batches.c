@@ -19,7 +19,7 @@
 
 /* One deadline is enough for appends that come within so long of each other. */
 #define JOINED_MS 500u
-/* After so many usual deadlines without an append, one with a patience gets a new session. */
+/* After so many deadlines without an append, the next one gets a new session. A deadline counts at most as the default. */
 #define IDLE_DEADLINES 6u
 /* What an append counts for in the queue besides its bytes: its records' headers. */
 #define RECORD_OVERHEAD 8u
@@ -156,13 +156,15 @@ static void measure(const uint32_t *sizes, uint32_t count, size_t *size, size_t 
 	}
 }
 
-/* A session that was unused for long may have ended. A batch that first went unanswered, and then finds that out, has an unknown
- * outcome, however patient it is. */
-static void forget_idle_session(struct client *client, const struct service_append *append)
+/* If a batch goes unanswered and the next leader does not know its session, its outcome is unknown. So a new batch avoids
+ * a session that members may have forgotten: one that was long unused, or is older than the last election, since the
+ * former leader has probably restarted. */
+static void forget_stale_session(struct client *client)
 {
-	const uint64_t idle_ms = client_now(client) - client->batches.answered_ms;
-	if (append->patience != NULL && client->batches.backlog.count.total == 0 &&
-	    idle_ms >= (uint64_t)IDLE_DEADLINES * client->deadline_ms)
+	const struct batches *batches = &client->batches;
+	const uint64_t idle_max_ms = (uint64_t)IDLE_DEADLINES * MIN(client->deadline_ms, CLIENT_DEADLINE_MS);
+	if (batches->backlog.count.total == 0 && (client_now(client) - batches->answered_ms >= idle_max_ms ||
+	                                          client->view.state.term > batches->session_term))
 		client->numbers.session = 0;
 }
 
@@ -211,7 +213,7 @@ int batches_append(struct service *service, struct service_append *append, const
 	if (service_backlog_admit(&batches->backlog, append, counted) != 0)
 		return -EAGAIN;
 	append->deadline = service_deadline(append->patience, client_now(client), client->deadline_ms);
-	forget_idle_session(client, append);
+	forget_stale_session(client);
 	struct batch *batch = find_open(client, append, message_size, records);
 	const bool made = batch == NULL;
 	if (made)
@@ -270,6 +272,8 @@ static const struct task_kind *kind_of(const struct batch *batch)
 static void number(struct client *client, struct batch *batch)
 {
 	struct numbers *numbers = &client->numbers;
+	if (numbers->next_ordinal == 0)
+		client->batches.session_term = client->view.state.term;
 	batch->session = numbers->session;
 	batch->session_key = numbers->key;
 	batch->sequence = numbers->next_sequence;

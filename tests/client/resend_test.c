@@ -1,4 +1,5 @@
 /* Appends whose answer is lost, late or none: appended once, and told rightly. */
+#include "client/private.h"
 #include "tests/client/far.h"
 
 #include "client/client.h"
@@ -136,6 +137,16 @@ static bool has_passed(void *until_ms)
 	return uv_now(&world->loop) >= *(uint64_t *)until_ms;
 }
 
+/* Appends after the sessions have ended. The first answer is lost, so under the old session the outcome is unknown. */
+static void expect_new_session(void)
+{
+	far_end_sessions(world);
+	world->servers[0].append_failure = -ETIMEDOUT;
+	world->servers[0].failures = 1;
+	assert_int_equal(far_append_one(world, "after"), 0);
+	assert_int_equal(far_find(world, "after", 5), 1);
+}
+
 static void a_patient_append_after_a_long_pause_does_not_rely_on_the_old_session(void **state)
 {
 	const struct service_patience patience = {SERVICE_NEVER};
@@ -152,6 +163,29 @@ static void a_patient_append_after_a_long_pause_does_not_rely_on_the_old_session
 	append_patiently(&append, &patience, "after");
 	assert_int_equal(far_answered(world, &append), 0);
 	assert_int_equal(far_find(world, "after", 5), 1);
+}
+
+static void any_append_after_a_minute_gets_a_new_session_whatever_the_deadline(void **state)
+{
+	far_reopen_client(world, 3, 3600000);
+	assert_int_equal(far_append_one(world, "before"), 0);
+	world->client->batches.answered_ms -= 60000;
+	expect_new_session();
+}
+
+static bool knows_term(void *arg)
+{
+	return world->client->view.state.term == world->log.term;
+}
+
+static void the_first_append_after_an_election_gets_a_new_session(void **state)
+{
+	assert_int_equal(far_append_one(world, "before"), 0);
+	far_lead(world, 0);
+	far_until(world, knows_term, NULL);
+	expect_new_session();
+	assert_int_equal(far_append_one(world, "later"), 0);
+	assert_int_equal(world->log.session_count, 2);
 }
 
 static void what_was_appended_when_the_connection_broke_is_appended_once(void **state)
@@ -359,6 +393,8 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		TEST(a_patient_append_outlasts_the_deadline_until_it_is_hurried),
 		TEST(a_patient_append_after_a_long_pause_does_not_rely_on_the_old_session),
+		TEST(any_append_after_a_minute_gets_a_new_session_whatever_the_deadline),
+		TEST(the_first_append_after_an_election_gets_a_new_session),
 		TEST(what_was_appended_when_the_connection_broke_is_appended_once),
 		TEST(what_was_not_appended_then_is_appended_elsewhere),
 		TEST(a_server_that_does_not_answer_is_left_for_another),
