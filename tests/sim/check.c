@@ -72,6 +72,7 @@ struct check_append *check_again(struct sim *sim, struct node *node, struct chec
 	append->of = of;
 	of->alive++;
 	append->session = of->session;
+	append->opening_us = of->opening_us;
 	append->sequence = of->sequence;
 	append->producer = of->producer;
 	append->count = of->count;

@@ -42,6 +42,7 @@ struct check_append {
 	uint32_t log;
 	uint64_t expected;              /* or SERVICE_ANYWHERE */
 	struct service_session session; /* id 0: under none */
+	uint64_t opening_us;            /* when that was asked for */
 	uint64_t sequence;
 	const struct check_append *chained; /* of `of`: the session's batch before it, if `expected` chains it */
 	bool wrong;              /* under another key than the session's: it must never be done */

@@ -99,17 +99,27 @@ static bool is_broken(const struct check_append *append)
 	return excuses_broken_since(append->node, append->sent_us);
 }
 
-/* Whether some leader can say that the session has ended. */
-static bool may_have_ended(const struct check_append *append)
+/* Whether some leader's state machine can lack the session. */
+static bool may_be_evicted(const struct check_append *append)
 {
 	const struct sim *sim = append->sim;
-	if (!has_session(&sim->check.machine, append->session.id) || is_broken(append))
+	if (!has_session(&sim->check.machine, append->session.id))
 		return true;
 	for (unsigned i = 0; i < sim->node_count; i++)
 		if (node_up(&sim->nodes[i]) && look_machine(sim->nodes[i].cluster)->entry >= append->session.id &&
 		    !has_session(look_machine(sim->nodes[i].cluster), append->session.id))
 			return true;
 	return false;
+}
+
+/* Whether some leader can say that the session has ended. An evicted one lasts as cluster/machine/dedup.h says. */
+static bool may_have_ended(const struct check_append *append)
+{
+	const bool is_old = append->sim->world.now_us >= append->opening_us + EXCUSES_GRACE_US;
+	return is_broken(append) ||
+	       (may_be_evicted(append) &&
+	        (append->wrong || excuses_forgotten_since(append->sim, append->session.id, append->sent_us) ||
+	         (is_old && excuses_settled_since(append->sim, append->sent_us))));
 }
 
 /* The checker cannot know a committed entry that only a member with a bad sector has shown so far. */

@@ -24,6 +24,8 @@ struct client {
 	unsigned under; /* of 100: how much of what it does is */
 	bool opening;
 	struct service_session session; /* id 0: none */
+	uint64_t opening_us;            /* when that was asked for */
+	uint64_t asked_us;              /* when it last asked for one */
 	uint64_t next_sequence;
 	struct check_append *given[CLIENT_GIVEN_MAX]; /* the last ones, as they were given first; in a ring */
 	uint64_t given_count;

@@ -110,6 +110,19 @@ uint64_t look_session(const struct cluster *cluster)
 	return cluster->appends.session.id;
 }
 
+enum machine_answer look_dedup(const struct cluster *cluster, const struct service_session *session, uint64_t sequence,
+                               uint32_t count, struct machine_result *result)
+{
+	const struct dedup *dedup = &cluster->appends.dedup;
+	return dedup_find(dedup, dedup_lookup(dedup, &cluster->machine, session->id, session->key), sequence, count, 0,
+	                  result);
+}
+
+bool look_dedup_is_full(const struct cluster *cluster)
+{
+	return cluster->appends.dedup.size + 2 * sizeof(struct machine_session) > DEDUP_SIZE_MAX;
+}
+
 uint64_t look_clock_steady_ms(const struct cluster *cluster)
 {
 	return cluster->clock.steady_ms;

@@ -5,10 +5,9 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "cluster/machine/machine.h"
+
 struct cluster;
-struct log;
-struct machine;
-struct service_log;
 
 /* Its log. */
 struct log *look_log(const struct cluster *cluster);
@@ -44,6 +43,11 @@ void look_damage(const struct cluster *cluster, uint64_t *count, bool *broken, u
 void look_queue(const struct cluster *cluster, uint64_t *count, uint64_t *size);
 /* The session under which it forwards appends; 0: it has none. */
 uint64_t look_session(const struct cluster *cluster);
+/* What its table of clients' sessions says of a batch, as if no time had passed. */
+enum machine_answer look_dedup(const struct cluster *cluster, const struct service_session *session, uint64_t sequence,
+                               uint32_t count, struct machine_result *result);
+/* Whether that table is so full that it may just have dropped one. */
+bool look_dedup_is_full(const struct cluster *cluster);
 /* Since when its time of day runs steadily, as it has noticed; of its clock that never goes back. */
 uint64_t look_clock_steady_ms(const struct cluster *cluster);
 /* The time of day by which its jobs wait, minus its monotonic clock; 0: it has not read the clocks yet. */

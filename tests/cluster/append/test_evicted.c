@@ -231,6 +231,7 @@ static void a_snapshot_replaces_what_a_longer_log_has_taught(void **state)
 	assert_true(base_of(leader) < harm_cluster(0)->machine.entry);
 	bring_back(0);
 	assert_true(several.nodes[0].received[MESSAGE_INSTALL] > 0);
+	several_fill(&several, 0, 100, 10); /* past the end of the log that it had */
 	assert_int_equal(append(0, 1), -EKEYEXPIRED);
 }
 

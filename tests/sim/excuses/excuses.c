@@ -301,6 +301,38 @@ bool excuses_evicted_since(const struct node *node, uint64_t us)
 	return of(node)->evicted_us != 0 && of(node)->evicted_us >= us;
 }
 
+/* A start, a snapshot and damage empty a member's table of sessions, and a full table drops some. */
+static void look_at_dedup(struct node *node, bool leads)
+{
+	struct excuses_node *noted = of(node);
+	const uint64_t now_us = node->sim->world.now_us, term = look_term(node->cluster);
+	const bool starts = noted->seen_term == 0;
+	if (starts || installs(node) || excuses_harmed(node) || look_lacks_entries(node->cluster) ||
+	    look_dedup_is_full(node->cluster))
+		excuses_raise(&noted->sessions_entry, look_machine(node->cluster)->entry);
+	if (!noted->leads.holds || term != noted->seen_term)
+		noted->elected_us = now_us;
+	note(node->sim, &noted->settled,
+	     (leads || noted->leads.holds) && now_us >= noted->elected_us + EXCUSES_GRACE_US);
+	noted->seen_term = term;
+}
+
+bool excuses_forgotten_since(const struct sim *sim, uint64_t session, uint64_t us)
+{
+	for (const struct node *other = sim->nodes; other < sim->nodes + sim->node_count; other++)
+		if (since(&of(other)->leads, us) && session <= of(other)->sessions_entry)
+			return true;
+	return false;
+}
+
+bool excuses_settled_since(const struct sim *sim, uint64_t us)
+{
+	for (unsigned i = 0; i < sim->node_count; i++)
+		if (since(&sim->excuses.nodes[i].settled, us))
+			return true;
+	return false;
+}
+
 bool excuses_trimmed(const struct sim *sim, uint32_t log, uint64_t offset)
 {
 	return offset < sim->excuses.trimmed[log];
@@ -371,6 +403,7 @@ void excuses_look(struct node *node)
 	look_at_damage(node);
 	look_at_rosters(node);
 	look_at_session(node);
+	look_at_dedup(node, leads);
 	if (leads || led)
 		look_at_leader(node, leads);
 	if (applied != noted->applied || entry != noted->entry || leads != led || excuses_harmed(node))
@@ -387,7 +420,8 @@ void excuses_dies(struct node *node)
 	note(node->sim, &noted->short_of_room, false);
 	note(node->sim, &noted->filling, false);
 	memset(noted->urges, 0, sizeof noted->urges);
-	noted->fired_us = noted->session = 0;
+	note(node->sim, &noted->settled, false);
+	noted->fired_us = noted->session = noted->seen_term = 0;
 	noted->applied = UINT64_MAX;
 	/* Its next start may find the damage, and drop what follows. */
 	if (schedule_damaged(node))

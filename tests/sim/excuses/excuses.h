@@ -12,6 +12,7 @@
 #ifndef CLOG_TESTS_SIM_EXCUSES_EXCUSES_H
 #define CLOG_TESTS_SIM_EXCUSES_EXCUSES_H
 
+#include "cluster/machine/dedup.h"
 #include "service/levels.h"
 #include "tests/sim/check.h"
 #include "tests/sim/net.h"
@@ -20,6 +21,7 @@
 #define EXCUSES_ROOM_US (5 * (uint64_t)WORLD_SECOND)  /* after which a member must have noticed that it has room */
 #define EXCUSES_STALE_US (3 * (uint64_t)WORLD_SECOND) /* for which a deposed leader or a failed lookup may last */
 #define EXCUSES_SKEW_NS UINT64_C(2000000000)          /* by which right clocks differ at most */
+#define EXCUSES_GRACE_US (DEDUP_GRACE_MS * (uint64_t)WORLD_MS * 9 / 10) /* which has not passed by any clock */
 
 /* A condition that comes and goes. */
 struct spell {
@@ -52,6 +54,7 @@ struct excuses_node {
 	bool lacks_room, doubts_room; /* as look.h has them; the doubt is from a time when it had cause */
 	bool starves;                 /* its current write may fail for lack of room */
 	struct spell leads;
+	struct spell settled;                /* it leads, and the grace of its election may be over */
 	struct spell short_of_room, filling; /* as leader */
 	struct spell blind;                  /* it cannot read some records */
 	struct spell broken;                 /* its state lacks entries */
@@ -62,6 +65,9 @@ struct excuses_node {
 	uint64_t applied, entry;        /* its last ones at the last look */
 	uint64_t clock_set_us, session; /* the same */
 	uint64_t evicted_us;            /* when it last found that its session had made room for another */
+	uint64_t elected_us;            /* when it became the leader, if it leads */
+	uint64_t seen_term;             /* at the last look; 0: it has just started */
+	uint64_t sessions_entry;        /* it may have forgotten the evicted sessions up to this one */
 	uint64_t rosters_entry;         /* it may miss the rosters of the notes up to this one */
 	uint64_t unkept_entry;          /* it has had cause to delete the notes up to this one */
 };
@@ -147,6 +153,10 @@ bool excuses_rule_since(const struct node *node, uint32_t log, enum excuses_rule
 bool excuses_below_since(const struct node *node, unsigned level, uint64_t us);
 /* Whether the member has lost its own session to a newer one since then. */
 bool excuses_evicted_since(const struct node *node, uint64_t us);
+/* Whether a leader since then may have forgotten a client's evicted session; and whether one has led for so long that
+ * it need not accept the batches of old ones. */
+bool excuses_forgotten_since(const struct sim *sim, uint64_t session, uint64_t us);
+bool excuses_settled_since(const struct sim *sim, uint64_t us);
 /* Whether a leader has proposed to trim or compact the record. */
 bool excuses_trimmed(const struct sim *sim, uint32_t log, uint64_t offset);
 /* Whether a proposed entry was still open at that time, or a leader may have gone by the state before it. */
