@@ -19,7 +19,7 @@
 
 /* One deadline is enough for appends that come within so long of each other. */
 #define JOINED_MS 500u
-/* After so many deadlines without an append, the next one gets a new session. A deadline counts at most as the default. */
+/* After so many deadlines without an append, but at most so many default ones, the next append gets a new session. */
 #define IDLE_DEADLINES 6u
 /* What an append counts for in the queue besides its bytes: its records' headers. */
 #define RECORD_OVERHEAD 8u
@@ -156,9 +156,9 @@ static void measure(const uint32_t *sizes, uint32_t count, size_t *size, size_t 
 	}
 }
 
-/* If a batch goes unanswered and the next leader does not know its session, its outcome is unknown. So a new batch avoids
- * a session that members may have forgotten: one that was long unused, or is older than the last election, since the
- * former leader has probably restarted. */
+/* If a batch goes unanswered and the next leader does not know its session, its outcome is unknown. So a new batch
+ * avoids a session that members may have forgotten: one that was long unused, or is older than the last election, since
+ * the former leader has probably restarted. */
 static void forget_stale_session(struct client *client)
 {
 	const struct batches *batches = &client->batches;

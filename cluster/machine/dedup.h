@@ -7,10 +7,11 @@
  *
  * 1. A session in the table has the results of all its batches in this member's log, except those below its floor. So
  *    every member takes in every entry, and a truncation removes the results and sessions of the entries that it cuts.
- * 2. If entries are missing, as after a start, a snapshot or damage, the table starts again from the machine's sessions.
- * 3. The table always answers a repeated batch. It accepts a new one only within DEDUP_GRACE_MS of the session's opening
- *    or of an election. After that the client must open another session, so a member that has lost its table soon
- *    knows all sessions in use again.
+ * 2. If entries are missing, as after a start, a snapshot or damage, the table starts again from the sessions of the
+ *    machine.
+ * 3. The table always answers a repeated batch. It accepts a new one only within DEDUP_GRACE_MS of the session's
+ *    opening or of an election. After that the client must open another session, so a member that has lost its table
+ *    soon knows all sessions in use again.
  * 4. A full table forgets the least recently used sessions. */
 #ifndef CLOG_CLUSTER_MACHINE_DEDUP_H
 #define CLOG_CLUSTER_MACHINE_DEDUP_H
@@ -42,8 +43,8 @@ void dedup_init(struct dedup *dedup);
 /* Forgets all sessions, and frees their memory. The table stays usable. Call it when a snapshot replaces the log. */
 void dedup_clear(struct dedup *dedup);
 
-/* Takes in an entry of the log. `machine` stands just before it, and lacks no entry. An entry that the table already has
- * is ignored, so the machine may be replayed. Without memory, the table forgets the session in question. */
+/* Takes in an entry of the log. `machine` stands just before it, and lacks no entry. An entry that the table already
+ * has is ignored, so the machine may be replayed. Without memory, the table forgets the session in question. */
 void dedup_take(struct dedup *dedup, const struct machine *machine, const struct log_frame *frame, uint64_t now_ms);
 /* The log was truncated from entry `first` on. */
 void dedup_cut(struct dedup *dedup, uint64_t first);

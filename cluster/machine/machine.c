@@ -168,8 +168,8 @@ static void note_producers(struct producers *table, const struct log_frame *fram
 {
 	for (struct results_walk walk = {0}; results_walk_on(&walk, frame);)
 		if (walk.produced && walk.offset < LOG_RUN_VOID)
-			producers_note(table, producers_find(table, walk.batch.producer.id, walk.batch.log), &walk.batch,
-			               walk.offset);
+			producers_note(table, producers_find(table, walk.batch.producer.id, walk.batch.log),
+			               &walk.batch, walk.offset);
 }
 
 static int apply_setting(struct machine *machine, const struct control *control, uint64_t entry)

@@ -1,5 +1,5 @@
-/* results: the outcomes of a session's batches. The machine and dedup.h keep them by the same rules: in an array, lowest
- * sequence first, which drops its lowest result when it is full. */
+/* results: the outcomes of a session's batches. The machine and dedup.h keep them by the same rules: in an array,
+ * lowest sequence first, which drops its lowest result when it is full. */
 #ifndef CLOG_CLUSTER_MACHINE_RESULTS_H
 #define CLOG_CLUSTER_MACHINE_RESULTS_H
 

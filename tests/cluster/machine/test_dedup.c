@@ -30,7 +30,7 @@ static int tear_down(void **state)
 	return history_tear_down(state);
 }
 
-/* Gives the next entry to the table alone, and moves the machine past it. So that has only the sessions of a test's set-up. */
+/* Gives the next entry to the table alone, and moves the machine past it. */
 static uint64_t take(struct log_frame *frame)
 {
 	allocation_fail(failing);

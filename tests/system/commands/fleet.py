@@ -1,4 +1,5 @@
-"""Living writers go on when the leader crashes, however many commands have opened sessions meanwhile. Each line is in the log once."""
+"""Living writers go on when the leader crashes, however many commands have opened sessions meanwhile.
+Each line is in the log once."""
 
 import collections
 import resource
@@ -48,8 +49,8 @@ class Fleet(ClusterTest):
         command = [*YIELDING, clog(), "append", "--lines", "--server", ",".join(map(self.served, self.members))]
         with open(self.complaints, "ab") as complaints:
             while len(self.writers) < WRITERS:
-                more = [self.spawn(command, stdin=subprocess.PIPE, stdout=subprocess.DEVNULL, stderr=complaints, bufsize=0)
-                        for _ in range(min(AT_ONCE, WRITERS))]
+                more = [self.spawn(command, stdin=subprocess.PIPE, stdout=subprocess.DEVNULL, stderr=complaints,
+                                   bufsize=0) for _ in range(min(AT_ONCE, WRITERS))]
                 self.writers += more
                 self.write(more, b"first")
                 self.await_lines()
@@ -71,8 +72,8 @@ class Fleet(ClusterTest):
         client, line = self.client(), b"command\n"
         for _ in range(COMMANDS // AT_ONCE):
             opened = [client.clog.OpenSession.future(clog_pb2.OpenSessionRequest(key=KEY)) for _ in range(AT_ONCE)]
-            for call in [client.log.Produce.future(request(line, session=one.result().session, session_key=KEY, sequence=1))
-                         for one in opened]:
+            requests = [request(line, session=one.result().session, session_key=KEY, sequence=1) for one in opened]
+            for call in [client.log.Produce.future(one) for one in requests]:
                 call.result()
         self.sent[line] += COMMANDS
         client.close()
@@ -118,7 +119,7 @@ class Fleet(ClusterTest):
         self.run_commands()
         self.leading().kill()
         client = self.client()
-        for sequence, line, offset in (1, b"first\n", 0), (2, b"second\n", COMMANDS + 1), (2, b"second\n", COMMANDS + 1):
+        for sequence, line, offset in [(1, b"first\n", 0), (2, b"second\n", COMMANDS + 1)] * 2:
             self.assertEqual(client.produce(line, session=session, session_key=KEY, sequence=sequence), offset)
         self.sent.update([b"first\n", b"second\n"])
         self.assert_each_line_once()
