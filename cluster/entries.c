@@ -254,6 +254,7 @@ int entries_install(void *arg)
 	cluster->applied = message->install.base;
 	lookup_expire(cluster, UINT64_MAX);
 	reads_cut(cluster);
+	append_installed(cluster);
 	groups_rosters_cut(cluster, 0);
 	timeline_cut(cluster);
 	log_keep_after(cluster->log, cluster->applied.entry);

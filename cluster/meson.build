@@ -33,7 +33,7 @@ cluster_sources = files(
   'machine/agendas.c', 'machine/catalog.c', 'machine/catalog_code.c', 'machine/commits.c', 'machine/configs.c',
   'machine/configuration.c', 'machine/control.c', 'machine/delivery_code.c', 'machine/kept.c', 'machine/machine.c',
   'machine/machine_code.c', 'machine/marks.c', 'machine/names.c', 'machine/producers.c', 'machine/producers_code.c',
-  'machine/ranges.c', 'machine/readers.c', 'machine/rosters.c', 'machine/settings.c',
+  'machine/dedup.c', 'machine/ranges.c', 'machine/readers.c', 'machine/results.c', 'machine/rosters.c', 'machine/settings.c',
   'members/ballot.c', 'members/bootstrap.c', 'members/broker.c', 'members/departed.c', 'members/join.c',
   'members/members.c', 'members/presence.c', 'members/probation.c', 'members/progress.c', 'members/stoppage.c',
   'members/twin.c',

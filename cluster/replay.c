@@ -159,6 +159,7 @@ int entries_take(struct cluster *cluster, const struct log_frame *frame)
 		cluster->hidden_level.entry = 0;
 	if (change.header.type == LOG_CONFIGURATION) /* the state machine keeps only two of them */
 		departed_note(cluster, &cluster->machine.before);
+	append_take(cluster, frame);
 	const int rc = machine_apply(&cluster->machine, frame);
 	if (rc != 0)
 		return rc == -EBADMSG && cluster->machine_broken ? pass_over(cluster, change.header.entry, &change)

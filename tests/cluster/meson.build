@@ -24,7 +24,7 @@ small_rounds_dep = declare_dependency(link_whole: static_library('small_rounds',
 foreach place, more : {'several_allocation': [test_allocation_dep], 'members/join': [], 'several_failure': [], 'awaited': [],
     'peers/sender': [], 'append/deadline': [], 'commands/commands': [], 'machine/settings': [], 'append/under': [], 'peers/malformed': [], 'limits': [], 'pools': [], 'peers/mend': [],
     'storage/full': [], 'peers/catchup': [], 'append/conditional': [], 'append/forward': [], 'append/produce': [], 'members/roles': [],
-    'core/clock_others': [], 'append/due': [],
+    'core/clock_others': [], 'append/due': [], 'append/evicted': [],
     'peers/validate': [], 'peers/flow': [], 'peers/slow_link': [], 'peers/refresh': [], 'members/transfer': [], 'members/presence': [],
     'members/probation': [], 'members/progress': [], 'data/birth': [],
     'data/recover': [],
@@ -73,7 +73,7 @@ endforeach
 
 # The machine and its commands, without a member around them.
 foreach place : ['core/age', 'peers/pace', 'machine/catalog', 'machine/control', 'machine/machine', 'machine/machine_sessions', 'machine/machine_code', 'machine/machine_version', 'machine/machine_random', 'machine/producers',
-    'machine/run_lengths']
+    'machine/dedup', 'machine/run_lengths']
   name = paths.name(place)
   test('cluster_' + name, executable('cluster_test_' + name, paths.parent(place) / 'test_' + name + '.c', 'machine/history.c', 'machine/history_fixture.c',
     include_directories: root, dependencies: [cluster_dep, log_dep, service_dep, test_disk_dep, cmocka_dep,

@@ -35,7 +35,7 @@ LIMITS = {
         "processes that hold": "SERVICE_HOLDS_MAX",
         "takes": "SERVICE_TAKES_MAX",
         "`in_flight`": "SERVICE_IN_FLIGHT_MAX",
-        "sessions": "MACHINE_SESSIONS_MAX SERVICE_SESSION_BATCHES",
+        "sessions": "MACHINE_SESSIONS_MAX SERVICE_SESSION_BATCHES DEDUP_SIZE_MAX",
         "idempotent": "PRODUCERS_MAX SERVICE_PRODUCER_BATCHES",
         "forgotten": "REWIND_WATCHES_MAX",
     },
@@ -168,6 +168,7 @@ LIMITS = {
         "appends": "CLUSTER_QUEUE_SIZE_MAX>>20 CLUSTER_QUEUE_SIZE_MAX*5>>25",
         "writes": "WAIT_WRITES_SIZE_MAX>>20 WAIT_PARKED_SIZE_MAX>>20",
         "entries": "FLOW_WINDOW_SIZE>>20",
+        "clients' sessions": "DEDUP_SIZE_MAX>>20",
         "indexes": "LOG_INDEX_MEMORY_MAX>>20",
     },
 }

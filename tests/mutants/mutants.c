@@ -379,5 +379,6 @@ const struct mutant mutants[] = {
 #include "tests/mutants/mutants_agenda.def"
 #include "tests/mutants/mutants_keys.def"
 #include "tests/mutants/mutants_locks.def"
+#include "tests/mutants/mutants_dedup.def"
 };
 const size_t mutant_count = sizeof mutants / sizeof mutants[0];

@@ -61,6 +61,7 @@ folders = {
     'clog_logs': 120,
     'clog_usage': 120,
     'early_refusals': 120,
+    'fleet': 300,
     'input': 120,
     'mistakes': 120,
     'local': 180,
