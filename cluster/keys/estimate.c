@@ -32,6 +32,12 @@ void estimate_finish(struct cluster *cluster)
 	cluster->keys.estimate.state = ESTIMATE_IDLE;
 }
 
+static void end(struct estimate *estimate)
+{
+	table_remove_below(&estimate->table, UINT64_MAX);
+	estimate->state = ESTIMATE_FREEING;
+}
+
 /* ---- Records ---- */
 
 static void count(struct estimate *estimate, const struct service_record *record, bool replaced)
@@ -92,7 +98,7 @@ static void take_range(struct cluster *cluster, int status)
 		estimate->offset = estimate->end;
 		estimate->result.next_offset = 0; /* so that the estimate is repeated after the repair */
 	} else if (status != 0) {
-		estimate_finish(cluster);
+		end(estimate);
 	}
 }
 
@@ -125,9 +131,13 @@ void estimate_turn(struct cluster *cluster)
 	if (estimate->state == ESTIMATE_IDLE || estimate->reading)
 		return;
 	const struct catalog_row *const row = catalog_row(&cluster->logs.served, log->id);
-	if (!pass_may_run(cluster) || cluster->term != estimate->term || row == NULL ||
-	    row->log.first_offset != log->first_offset || pass_has(cluster, log->id)) {
-		estimate_finish(cluster);
+	if (estimate->state == ESTIMATE_FREEING) {
+		table_sweep(&estimate->table, TABLE_SWEEP_ROWS);
+		if (table_is_swept(&estimate->table))
+			estimate_finish(cluster);
+	} else if (!pass_may_run(cluster) || cluster->term != estimate->term || row == NULL ||
+	           row->log.first_offset != log->first_offset || pass_has(cluster, log->id)) {
+		end(estimate);
 	} else if (estimate->offset < estimate->end) {
 		read_range(cluster);
 	} else if (estimate->state != ESTIMATE_COUNTING) {
@@ -139,7 +149,7 @@ void estimate_turn(struct cluster *cluster)
 		if (estimate->incomplete)
 			estimate->result.useful = MIN(estimate->result.useful, log->first_offset + 1);
 		plan_take_estimate(cluster, log->id, &estimate->result, estimate->begun_ms);
-		estimate_finish(cluster);
+		end(estimate);
 	}
 	cluster->host->wake_soon(cluster->host);
 }

@@ -1,7 +1,7 @@
 /* How much space compaction would free in a log that is full. Sizes alone cannot tell a queue of unique jobs from
  * the history of one key, so the leader reads the log: one log at a time, and a little in each turn of the event loop.
  *
- *   IDLE --> NOTING_LOG --> NOTING_KEPT --> COUNTING --> IDLE
+ *   IDLE --> NOTING_LOG --> NOTING_KEPT --> COUNTING --> FREEING --> IDLE
  *
  * It notes each key's last offset, and then adds up the replaced records in order. The result is three cuts, in the
  * log's plan (struct catalog_estimate). Keys that do not fit in the table count as never replaced. */
@@ -25,7 +25,7 @@ struct estimate_goal {
 
 /* The leader's running estimate of how much space compacting a log would free. All zeros at first. */
 struct estimate {
-	enum { ESTIMATE_IDLE, ESTIMATE_NOTING_LOG, ESTIMATE_NOTING_KEPT, ESTIMATE_COUNTING } state;
+	enum { ESTIMATE_IDLE, ESTIMATE_NOTING_LOG, ESTIMATE_NOTING_KEPT, ESTIMATE_COUNTING, ESTIMATE_FREEING } state;
 	bool reading;
 	struct service_read read;
 	uint64_t term, begun_ms;

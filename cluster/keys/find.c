@@ -63,7 +63,7 @@ static int find_key(struct find *find, const struct index *index)
 	struct service_read *const asked = find->asked;
 	struct table_place place;
 	const struct table_row *const row = table_find(&index->table, asked->key, &place);
-	if (row == NULL)
+	if (row == NULL || table_is_removed(&index->table, row))
 		return answer(find, -ENOENT);
 	asked->record = (struct service_record){.offset = row->offset, .time_ns = row->time_ns, .size = row->size};
 	if (asked->kind == SERVICE_KEY_STAT && (asked->size == 0 || row->size > asked->size))

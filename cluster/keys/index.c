@@ -98,7 +98,7 @@ static void empty(struct index *index)
 {
 	index_room_leave_reserve(index);
 	index_room_count(index, false);
-	table_finish(&index->table);
+	table_discard(&index->table, &index->cluster->keys.indexes.garbage);
 	index->offset = index->located = 0;
 }
 
@@ -134,9 +134,7 @@ static void follow_trims(struct index *index)
 	if (kept->forgotten != index->forgotten && kept->forgotten > index->offset && !MUTANT(INDEX_MISSES_TOMBSTONES))
 		empty(index);
 	if (kept->start != index->start) {
-		index_room_count(index, false);
 		table_remove_below(&index->table, kept->start);
-		index_room_count(index, true);
 		/* A key that was just removed may have a newer value, so the index must reach the log's end first. */
 		index->right_offset = row_of(index)->log.next_offset;
 	}
@@ -324,7 +322,8 @@ static void advance(struct index *index)
 
 static bool has_reached(const struct index *index, const struct index_wait *wait)
 {
-	return index->offset >= wait->offset && index->offset >= index->right_offset;
+	return index->offset >= wait->offset && index->offset >= index->right_offset &&
+	       (wait->key.data != NULL || table_is_swept(&index->table));
 }
 
 static struct index *create(struct cluster *cluster, uint32_t log)
@@ -437,6 +436,7 @@ void index_turn(struct cluster *cluster)
 	if (!indexes->due)
 		return;
 	indexes->due = false;
+	index_room_sweep(indexes);
 	/* A callback may move an index to the list's front. It then asks for another turn if that one has work. */
 	for (struct index *index = LIST_FIRST(&indexes->all), *next; index != NULL; index = next) {
 		answer(index); /* before the index reads into the next batch, and is inconsistent again */
@@ -447,6 +447,8 @@ void index_turn(struct cluster *cluster)
 		if (is_needless(index) && !is_busy(index))
 			destroy(index);
 	}
+	if (!index_room_is_swept(indexes))
+		want_turn(cluster);
 	index_room_assert(indexes);
 }
 
@@ -470,4 +472,5 @@ void index_finish(struct cluster *cluster)
 		next = LIST_NEXT(index, link);
 		destroy(index);
 	}
+	table_finish(&cluster->keys.indexes.garbage);
 }

@@ -13,6 +13,9 @@
  * the copies, so an index that has reached the log's end goes on to read the companion's new records. No answer waits
  * for that, or depends on it: a note is only a guess for gaps_read.
  *
+ * The keys that a trim removes are freed over many turns (table.h). A read of one key need not wait for that, since it
+ * can tell a removed row. A listing waits, because it also counts the keys.
+ *
  * A *narrow* index has only some given keys of a log, and does not count towards the limits. */
 #ifndef CLOG_CLUSTER_KEYS_INDEX_H
 #define CLOG_CLUSTER_KEYS_INDEX_H
@@ -84,6 +87,7 @@ struct indexes {
 	LIST_HEAD(, index) all; /* the most recently used first */
 	size_t count, size;     /* the keys and bytes of all indexes that count towards the limits */
 	struct pool reserve;
+	struct table garbage;   /* the rows of emptied indexes, until they are freed */
 	bool due;               /* some index has work for the next turn of the event loop */
 };
 
@@ -110,7 +114,11 @@ void index_room_init(struct indexes *indexes);
 void index_room_count(const struct index *index, bool counts);
 /* Asserts that the totals are right. */
 void index_room_assert(const struct indexes *indexes);
-bool index_room_is_exceeded(const struct indexes *indexes);
+/* Frees some of the rows that trims and evictions have removed: one step of a sweep, for all indexes together. */
+void index_room_sweep(struct indexes *indexes);
+bool index_room_is_swept(const struct indexes *indexes);
+/* Whether the indexes exceed their limits. It first frees as many removed rows as it takes to stay within them. */
+bool index_room_is_exceeded(struct indexes *indexes);
 /* Moves an index from the totals to the reserve. False if it needs more than half of what the others leave there. */
 bool index_room_enter_reserve(struct index *index);
 /* Moves an index back to the totals, if it is in the reserve. */

@@ -36,9 +36,36 @@ void index_room_count(const struct index *index, bool counts)
 	indexes->size += counts ? index->table.size : -index->table.size;
 }
 
-bool index_room_is_exceeded(const struct indexes *indexes)
+bool index_room_is_swept(const struct indexes *indexes)
 {
-	return indexes->count > SERVICE_KEYS_MAX || indexes->size > SERVICE_KEYS_SIZE_MAX;
+	const struct index *index = LIST_FIRST(&indexes->all);
+	while (index != NULL && table_is_swept(&index->table))
+		index = LIST_NEXT(index, link);
+	return index == NULL && table_is_swept(&indexes->garbage);
+}
+
+void index_room_sweep(struct indexes *indexes)
+{
+	size_t rows = TABLE_SWEEP_ROWS;
+	for (struct index *index = LIST_FIRST(&indexes->all); index != NULL; index = LIST_NEXT(index, link)) {
+		index_room_count(index, false);
+		rows = table_sweep(&index->table, rows);
+		index_room_count(index, true);
+	}
+	table_sweep(&indexes->garbage, rows);
+}
+
+static bool exceeds(size_t count, size_t size)
+{
+	return count > SERVICE_KEYS_MAX || size > SERVICE_KEYS_SIZE_MAX;
+}
+
+bool index_room_is_exceeded(struct indexes *indexes)
+{
+	const struct table *const garbage = &indexes->garbage;
+	while (exceeds(indexes->count + garbage->count, indexes->size + garbage->size) && !index_room_is_swept(indexes))
+		index_room_sweep(indexes);
+	return exceeds(indexes->count, indexes->size);
 }
 
 /* Many principals may use one index, so the users of the reserve are the logs. */

@@ -7,7 +7,7 @@
  *   newest.c    finds the newest record of each key, for a pass (newest.h)
  *   leftover.c  checks whether a reader keeps a replaced value readable after a pass (leftover.h)
  *   gaps.c      reads that include kept records, whose offsets have gaps
- *   index.c     each member's index of a log's keys (index.h); index_room.c counts their memory
+ *   index.c     each member's index of a log's keys (index.h); index_room.c counts and frees their memory
  *   find.c      reads by key
  *   table.c     a sorted table of keys, for estimates and indexes (table.h) */
 #ifndef CLOG_CLUSTER_KEYS_KEYS_H

@@ -8,16 +8,10 @@
 
 static_assert(LOG_RECORD_SIZE_MAX < 1U << 20 && LOG_ATTRIBUTES_SIZE_MAX < 1U << 17, "a row holds all sizes");
 
-#ifndef CLOG_SIMULATED
-#define LEAF_ROWS 255U
-#else /* In the simulator (mutant.h), leaves should split even with few keys. */
-#define LEAF_ROWS 3U
-#endif
-
 /* A sorted run of the table's rows. A leaf is never empty. */
 struct leaf {
 	uint32_t count;
-	struct table_row *rows[LEAF_ROWS];
+	struct table_row *rows[TABLE_LEAF_ROWS];
 };
 
 static struct leaf **leaves_of(const struct table *table)
@@ -63,6 +57,7 @@ static struct leaf *add_leaf(struct table *table, size_t index)
 	leaves_of(table)[index] = leaf;
 	table->leaves.size += sizeof(void *);
 	table->size += sizeof *leaf;
+	table->unswept += !table_is_swept(table) && index <= table->unswept;
 	leaf->count = 0;
 	return leaf;
 }
@@ -73,13 +68,13 @@ static struct leaf *make_room(struct table *table, struct table_place *place)
 	if (table->count == 0)
 		return add_leaf(table, 0);
 	struct leaf *const leaf = leaves_of(table)[place->leaf];
-	if (leaf->count < LEAF_ROWS)
+	if (leaf->count < TABLE_LEAF_ROWS)
 		return leaf;
 	struct leaf *const upper = add_leaf(table, place->leaf + 1);
 	if (upper == NULL)
 		return NULL;
-	leaf->count = LEAF_ROWS / 2;
-	upper->count = LEAF_ROWS - leaf->count;
+	leaf->count = TABLE_LEAF_ROWS / 2;
+	upper->count = TABLE_LEAF_ROWS - leaf->count;
 	memcpy(upper->rows, leaf->rows + leaf->count, upper->count * sizeof(void *));
 	if (place->row <= leaf->count)
 		return leaf;
@@ -119,40 +114,74 @@ static void free_row(struct table *table, struct table_row *row)
 	free(row);
 }
 
-static void free_leaf(struct table *table, struct leaf *leaf)
+static void remove_leaf(struct table *table, size_t index)
 {
-	table->size -= sizeof *leaf;
+	struct leaf **const at = leaves_of(table) + index;
+	free(*at);
+	table->size -= sizeof **at;
 	table->leaves.size -= sizeof(void *);
-	free(leaf);
+	table->unswept -= index < table->unswept;
+	memmove(at, at + 1, (leaf_count(table) - index) * sizeof(void *));
 }
 
 void table_remove_at(struct table *table, struct table_place place)
 {
-	struct leaf **const at = leaves_of(table) + place.leaf, *const leaf = *at;
+	struct leaf *const leaf = leaves_of(table)[place.leaf];
 	free_row(table, leaf->rows[place.row]);
 	memmove(leaf->rows + place.row, leaf->rows + place.row + 1, (--leaf->count - place.row) * sizeof(void *));
-	if (leaf->count > 0)
-		return;
-	free_leaf(table, leaf);
-	memmove(at, at + 1, (leaf_count(table) - place.leaf) * sizeof(void *));
+	if (leaf->count == 0)
+		remove_leaf(table, place.leaf);
 }
 
 void table_remove_below(struct table *table, uint64_t offset)
 {
-	const size_t count = leaf_count(table);
-	for (size_t i = 0, left = 0; i < count; i++) {
-		struct leaf *const leaf = leaves_of(table)[i];
-		uint32_t stay = 0;
-		for (uint32_t k = 0; k < leaf->count; k++) {
-			if (offset == UINT64_MAX || leaf->rows[k]->offset < offset)
-				free_row(table, leaf->rows[k]);
-			else
-				leaf->rows[stay++] = leaf->rows[k];
-		}
-		leaf->count = stay;
-		if (stay > 0)
-			leaves_of(table)[left++] = leaf;
-		else
-			free_leaf(table, leaf);
+	table->floor = MAX(table->floor, offset);
+	table->restarts = table_is_swept(table) ? 0 : table->restarts + 1;
+	table->unswept = leaf_count(table);
+}
+
+void table_discard(struct table *table, struct table *garbage)
+{
+	if (table->count > 0 && buffer_add(&garbage->leaves, table->leaves.data, table->leaves.size) == 0) {
+		garbage->count += table->count;
+		garbage->size += table->size;
+		garbage->floor = UINT64_MAX;
+		garbage->unswept = leaf_count(garbage);
+		table->leaves.size = 0;
 	}
+	table_finish(table);
+}
+
+/* Sweeps the last unswept leaf, so that emptying a table moves no others. Returns how many rows it had. */
+static size_t sweep_leaf(struct table *table)
+{
+	struct leaf *const leaf = leaves_of(table)[--table->unswept];
+	const uint32_t count = leaf->count;
+	leaf->count = 0;
+	for (uint32_t i = 0; i < count; i++) {
+		if (table->floor == UINT64_MAX || table_is_removed(table, leaf->rows[i]))
+			free_row(table, leaf->rows[i]);
+		else
+			leaf->rows[leaf->count++] = leaf->rows[i];
+	}
+	if (leaf->count == 0)
+		remove_leaf(table, table->unswept);
+	return count;
+}
+
+/* glibc merges small freed blocks only at the next large allocation, which takes 400 ms after a million of them. */
+static void merge_freed_rows(void)
+{
+	void *volatile large = malloc(sizeof(struct leaf));
+	free(large);
+}
+
+size_t table_sweep(struct table *table, size_t rows)
+{
+	size_t visited = 0;
+	while (!table_is_swept(table) && visited / (table->restarts + 1) < rows)
+		visited += sweep_leaf(table);
+	if (visited > TABLE_LEAF_ROWS)
+		merge_freed_rows();
+	return rows - MIN(rows, visited);
 }

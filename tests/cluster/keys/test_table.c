@@ -56,6 +56,7 @@ static void keys_come_and_go_and_stay_in_order(void **state)
 			expect_same(&table, offsets);
 	}
 	table_remove_below(&table, 59990);
+	table_sweep(&table, SIZE_MAX);
 	for (unsigned number = 0; number < KEYS; number++)
 		offsets[number] = offsets[number] < 59990 ? 0 : offsets[number];
 	expect_same(&table, offsets);
@@ -63,8 +64,65 @@ static void keys_come_and_go_and_stay_in_order(void **state)
 	assert_int_equal(table.size, 0);
 }
 
+static void put(struct table *table, unsigned number, uint64_t offset)
+{
+	struct table_place place;
+	unsigned char bytes[3];
+	struct table_row *const row = table_find(table, key_of(number, bytes), &place);
+	(row != NULL ? row : table_add(table, key_of(number, bytes), place))->offset = offset;
+}
+
+static void a_sweep_misses_no_row_while_leaves_split_and_vanish(void **state)
+{
+	static uint64_t offsets[KEYS];
+	struct table table = {0};
+	struct table_place place;
+	struct dice dice;
+	unsigned char bytes[3];
+	dice_init(&dice, 1);
+	for (uint64_t round = 0, offset = 1; round < 300; round++) {
+		const uint64_t floor = offset - dice_below(&dice, offset < KEYS ? offset : KEYS);
+		table_remove_below(&table, floor);
+		for (unsigned number = 0; number < KEYS; number++)
+			offsets[number] = offsets[number] < floor ? 0 : offsets[number];
+		do {
+			const unsigned first = (unsigned)dice_below(&dice, KEYS - 600);
+			const bool removes = dice_below(&dice, 3) == 0;
+			for (unsigned number = first; number < first + 600; number++) {
+				offsets[number] = removes ? 0 : offset;
+				if (!removes)
+					put(&table, number, offset++);
+				else if (table_find(&table, key_of(number, bytes), &place) != NULL)
+					table_remove_at(&table, place);
+			}
+			table_sweep(&table, 1);
+		} while (!table_is_swept(&table));
+		expect_same(&table, offsets);
+	}
+	table_finish(&table);
+}
+
+static void a_sweep_ends_although_each_step_restarts_it(void **state)
+{
+	struct table table = {0};
+	unsigned steps = 0;
+	for (unsigned number = 0; number < KEYS; number++)
+		put(&table, number, 1 + number);
+	do {
+		assert_in_range(++steps, 1, 30);
+		table_remove_below(&table, steps);
+		table_sweep(&table, 100);
+	} while (!table_is_swept(&table));
+	assert_int_equal(table.count, KEYS + 1 - steps);
+	table_finish(&table);
+}
+
 int main(void)
 {
-	const struct CMUnitTest tests[] = {cmocka_unit_test(keys_come_and_go_and_stay_in_order)};
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(keys_come_and_go_and_stay_in_order),
+		cmocka_unit_test(a_sweep_misses_no_row_while_leaves_split_and_vanish),
+		cmocka_unit_test(a_sweep_ends_although_each_step_restarts_it),
+	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }

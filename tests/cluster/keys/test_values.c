@@ -220,6 +220,75 @@ static void keys_that_do_not_fit_into_memory_fail_clearly_and_the_log_works_on(v
 	assert_int_equal(many_read(0, &read), -ENOENT);
 }
 
+/* ---- Sweeps ---- */
+
+#define SWEPT_KEYS (5 * TABLE_SWEEP_ROWS)
+
+static const struct indexes *indexes(void)
+{
+	return &several_cluster(&several, 0)->keys.indexes;
+}
+
+/* Founds a log whose keys are in the index, and may be trimmed. */
+static void found_indexed(unsigned count)
+{
+	several.options.segment_size = 16U << 20;
+	keyed_found(1);
+	assert_int_equal(MANY(0, EXPIRE_KEYS, .log = keyed_log, .on = true), 0);
+	for (unsigned first = 0; first < count; first += SWEPT_KEYS)
+		keyed_put_many(0, first, count - first < SWEPT_KEYS ? count - first : SWEPT_KEYS, 0, 0);
+	keyed_expect(0, "k0", "");
+	several_settle(&several);
+}
+
+/* Lets the member free rows until so many are left, and asserts that each turn frees few. */
+static void sweep_down_to(size_t left)
+{
+	struct cluster *const cluster = several_cluster(&several, 0);
+	index_look(cluster);
+	for (size_t count; (count = indexes()->count + indexes()->garbage.count) > left;) {
+		assert_true(indexes()->due);
+		index_turn(cluster);
+		assert_in_range(count - indexes()->count - indexes()->garbage.count, 0,
+		                TABLE_SWEEP_ROWS + TABLE_LEAF_ROWS);
+	}
+}
+
+static void trimmed_keys_vanish_at_once_and_are_freed_in_steps(void **state)
+{
+	struct service_read listing = {.kind = SERVICE_KEYS, .size = 1000};
+	struct service_read stat = {.kind = SERVICE_KEY_STAT, .key = TEXT("k0")};
+	found_indexed(SWEPT_KEYS);
+	listing.log = stat.log = keyed_log;
+	assert_int_equal(MANY(0, TRIM, .log = keyed_log, .offset = SWEPT_KEYS - 1), 0);
+	assert_int_equal(many_read(0, &stat), -ENOENT);
+	sweep_down_to(SWEPT_KEYS - TABLE_SWEEP_ROWS);
+	assert_true(indexes()->count > (size_t)2 * TABLE_SWEEP_ROWS);
+	assert_int_equal(many_read(0, &stat), -ENOENT);
+	assert_int_equal(many_read(0, &listing), 0);
+	assert_int_equal(listing.key_count, 1);
+	assert_false(listing.more);
+}
+
+static void the_index_of_a_removed_log_is_freed_in_steps(void **state)
+{
+	found_indexed(SWEPT_KEYS);
+	assert_int_equal(MANY(0, TRIM, .log = keyed_log, .offset = SWEPT_KEYS), 0);
+	assert_true(MANY(0, REMOVE_LOG, .log = keyed_log) >= 0);
+	assert_int_equal(indexes()->count, SWEPT_KEYS);
+	sweep_down_to(0);
+	assert_true(LIST_EMPTY(&indexes()->all));
+}
+
+static void trimmed_keys_leave_their_room_before_they_are_freed(void **state)
+{
+	found_indexed(SERVICE_KEYS_MAX);
+	assert_int_equal(MANY(0, TRIM, .log = keyed_log, .offset = 1), 0);
+	keyed_put(0, "more", "");
+	keyed_expect(0, "more", "");
+	keyed_expect(0, "k0", NULL);
+}
+
 static void one_key_too_many_fails_clearly(void **state)
 {
 	struct service_read read = {.kind = SERVICE_KEY_STAT, .key = TEXT("k7")};
@@ -246,9 +315,12 @@ int main(int argc, char **argv)
 		several_test(a_member_that_is_cut_off_gives_no_fresh_read),
 		several_test(a_key_that_is_replaced_and_trimmed_while_the_index_is_built_never_seems_gone),
 		several_test(only_a_compacted_log_has_keys_and_it_takes_nothing_else),
+		several_test(trimmed_keys_vanish_at_once_and_are_freed_in_steps),
+		several_test(the_index_of_a_removed_log_is_freed_in_steps),
 	};
 	const struct CMUnitTest limits[] = {
 		several_test(keys_that_do_not_fit_into_memory_fail_clearly_and_the_log_works_on),
+		several_test(trimmed_keys_leave_their_room_before_they_are_freed),
 		several_test(one_key_too_many_fails_clearly),
 	};
 	member_hush();
