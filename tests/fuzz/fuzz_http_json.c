@@ -9,16 +9,32 @@
 #include "base/error/error.h"
 #include "net/http/http_json.h"
 #include "service/text/reader_text.h"
+#include "tests/net/http/steps.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
+
+/* The smallest steps give the same outcome as one step. */
+static int decode_batch(bool is_array, const char *text, size_t size, struct service_builder *batch,
+                        struct clog_error *err)
+{
+	struct service_builder again = {0};
+	struct clog_error small = {0};
+	unsigned steps = 0;
+	const int rc = steps_batch(is_array, text, size, size + 1, &steps, batch, err);
+	const int small_rc = steps_batch(is_array, text, size, 1, &steps, &again, &small);
+	assert(small_rc == rc && strcmp(small.text, err->text) == 0);
+	assert(rc != 0 || (again.batch.count == batch->batch.count && again.data.size == batch->data.size));
+	service_builder_finish(&again);
+	return rc;
+}
 
 static int decode(uint8_t kind, const char *text, size_t size, struct service_builder *batch)
 {
 	struct clog_error err = {0};
 	uint64_t offset = 0;
 	int rc = kind % 4 == 0   ? http_json_produce(text, size, batch, &err)
-	         : kind % 4 == 1 ? http_json_list(text, size, batch, &err)
-	         : kind % 4 == 2 ? http_json_lines(text, size, batch, &err)
+	         : kind % 4 == 1 ? decode_batch(true, text, size, batch, &err)
+	         : kind % 4 == 2 ? decode_batch(false, text, size, batch, &err)
 	                         : http_json_consume(text, size, &offset, &err);
 	assert(rc == 0 || rc == -EINVAL || rc == -EMSGSIZE || rc == -E2BIG);
 	assert(rc == 0 || (err.code == rc && err.text[0] != '\0'));

@@ -7,8 +7,8 @@
 
 #include "base/error/error.h"
 #include "net/http/protocol/http_gzip.h"
-#include "net/http/records/http_lines.h"
 #include "service/service.h"
+#include "tests/net/http/steps.h"
 
 #define PLAIN_SIZE_MAX 100000u
 
@@ -22,7 +22,7 @@ static void split(bool json, const uint8_t *data, size_t size)
 	assert(text != NULL);
 	if (size > 0)
 		memcpy(text, data, size);
-	const int rc = (json ? http_lines_split_json : http_lines_split)(text, size, false, NULL, &builder, &err);
+	const int rc = steps_lines(json, text, size, 1 + size % 7, &(unsigned){0}, &builder, &err);
 	assert(rc == 0 || (err.code == rc && err.text[0] != '\0'));
 	const char *record = builder.batch.data;
 	for (uint32_t i = 0; i < builder.batch.count; record += builder.batch.sizes[i++])

@@ -1,12 +1,9 @@
 /* http_append: POST /, POST /v1/records and POST /v1/lines. */
-#include "net/http/private.h"
+#include "net/http/records/records.h"
 
-#include "base/error/advice.h"
 #include "base/error/error.h"
-#include "net/http/protocol/http_gzip.h"
 #include "net/http/protocol/http_status.h"
 #include "net/http/protocol/protocol.h"
-#include "net/http/records/http_lines.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -91,16 +88,15 @@ static void start(struct http_request *request, const struct service_batch *batc
 {
 	const struct trace_scope span = trace_enter(&request->trace);
 	const struct service_target target = {
-		.log = request->log, .expected = request->expected, .user = gate_user(&request->caller)};
-	request->pending = true;
+		.log = request->log, .expected = request->expected, .user = request->user};
 	const int rc = service_append_to(request->http->service, &request->append, &target, batch, appended, request);
 	if (rc == 0) {
 		request->append.span = span;
 		return;
 	}
-	request->pending = false;
 	end_span(request, &request->append, &span, rc);
-	http_answer_error(request, rc, service_reason(request->http->service, rc));
+	if (http_request_answered(request))
+		http_answer_error(request, rc, service_reason(request->http->service, rc));
 }
 
 /* The body is the value, and the request's headers have given the attributes. */
@@ -111,7 +107,8 @@ static void start_one(struct http_request *request, const char *body, uint32_t s
 		struct service_attributes attributes;
 		const struct service_bytes encoded = {request->attributes, request->attributes_size};
 		if (service_attributes_decode(&attributes, encoded) == 0 && attributes.null && size > 0) {
-			http_answer_error(request, -EINVAL, "the body must be empty when Clog-Null is true");
+			if (http_request_answered(request))
+				http_answer_error(request, -EINVAL, "the body must be empty when Clog-Null is true");
 			return;
 		}
 		batch.attributes = request->attributes;
@@ -120,86 +117,36 @@ static void start_one(struct http_request *request, const char *body, uint32_t s
 	start(request, &batch);
 }
 
-static int decode_lines(const struct http_request *request, char *body, size_t size, struct service_builder *builder,
-                        struct clog_error *err)
+static void start_many(struct http_request *request, const struct service_batch *batch, const char *warning)
 {
-	struct service_attributes attributes;
-	const struct service_bytes encoded = {request->attributes, request->attributes_size};
-	if (encoded.data != NULL &&
-	    (service_attributes_decode(&attributes, encoded) != 0 || attributes.null || attributes.newline))
-		return clog_error_set(err, -EINVAL,
-		                      "the Clog-Null and Clog-Newline headers cannot be used with /lines");
-	/* In a compacted log the last piece of a line would pass for the key's value. */
-	struct service_log log;
-	const bool cuts = request->http->split_long_lines &&
-	                  !(service_log(request->http->service, request->log, &log) == 0 && log.compact);
-	return (http_request_is_type(request, "application/json") ? http_lines_split_json : http_lines_split)(
-		body, size, cuts, encoded.data != NULL ? &attributes : NULL, builder, err);
-}
-
-static int decode_records(const struct http_request *request, const char *body, size_t size,
-                          struct service_builder *builder, struct clog_error *err)
-{
-	if (request->attributes != NULL)
-		return clog_error_set(err, -EINVAL,
-		                      "HTTP headers such as Clog-Key cannot be used with a JSON body; set \"key\", "
-		                      "\"headers\" or \"producer_time\" in each record instead");
-	if (request->target.route->body == HTTP_BODY_BOOK)
-		return http_json_produce(body, size, builder, err);
-	return (http_request_is_type(request, "application/json") ? http_json_list : http_json_lines)(body, size,
-	                                                                                              builder, err);
-}
-
-static void start_many(struct http_request *request, char *body, size_t size)
-{
-	const bool lines = request->target.route->body == HTTP_BODY_LINES;
-	struct service_builder builder = {0};
-	struct clog_error err = {0};
-	int rc = lines ? decode_lines(request, body, size, &builder, &err)
-	               : decode_records(request, body, size, &builder, &err);
-	if (rc == 0 && builder.batch.count == 0)
-		rc = clog_error_set(&err, -EINVAL, "the request body contains no records");
-	if (rc == 0 && err.text[0] != '\0') {
-		struct clog_error warning;
-		clog_error_set(&warning, 0, "%s; " OWN_JSON, err.text);
-		http_answer_warn(request, warning.text);
+	if (warning[0] != '\0') {
+		struct clog_error advised;
+		clog_error_set(&advised, 0, "%s; " OWN_JSON, warning);
+		http_answer_warn(request, advised.text);
 	}
-	if (rc == 0)
-		start(request, &builder.batch);
-	else if (rc == -EMEDIUMTYPE)
-		http_answer_refusal(request, 415, "Accept-Encoding: gzip, identity\r\n", -EINVAL, err.text);
-	else if (rc == -EINVAL && !lines)
-		http_answer_advice(request, 400, NULL, rc, err.text,
+	start(request, batch);
+}
+
+static void decoded(struct http_request *request, const struct http_decoded *body)
+{
+	if (body->status == 0 && body->records == NULL)
+		start_one(request, body->text, (uint32_t)body->size);
+	else if (body->status == 0)
+		start_many(request, body->records, body->sentence);
+	else if (!http_request_answered(request))
+		return;
+	else if (body->status == -EMEDIUMTYPE)
+		http_answer_refusal(request, 415, "Accept-Encoding: gzip, identity\r\n", -EINVAL, body->sentence);
+	else if (body->status == -EINVAL && body->records != NULL && request->target.route->body != HTTP_BODY_LINES)
+		http_answer_advice(request, 400, NULL, body->status, body->sentence,
 		                   "this path expects base64-encoded records; " OWN_JSON);
 	else
-		http_answer_error(request, rc, err.text);
-	service_builder_finish(&builder);
+		http_answer_error(request, body->status, body->sentence);
 }
 
-static void start_body(struct http_request *request, char *body, size_t size)
-{
-	if (request->target.route->body == HTTP_BODY_RECORDS &&
-	    http_request_is_type(request, "application/octet-stream"))
-		start_one(request, body, (uint32_t)size);
-	else
-		start_many(request, body, size);
-}
-
+/* The request is pending from here to its answer, so it is appended even if its client hangs up meanwhile. */
 void http_append_run(struct http_request *request)
 {
-	if (request->encoding != HTTP_GZIP || request->body_size == 0) {
-		start_body(request, request->body, request->body_size);
-		return;
-	}
-	/* The service copies the records before this returns. So at most one body is unpacked at any time. */
-	struct buffer plain = {0};
-	struct clog_error err = {0};
-	const int rc = http_gzip_unpack(request->body, request->body_size, request->body_max, &plain, &err);
-	clog_error_advise(&err, rc,
-	                  rc == -EINVAL ? "send gzip data with --data-binary, or omit Content-Encoding" : NULL);
-	if (rc == 0)
-		start_body(request, plain.data, plain.size);
-	else
-		http_answer_error(request, rc, err.text);
-	buffer_finish(&plain);
+	request->pending = true;
+	http_decode(request, decoded);
 }

@@ -9,15 +9,16 @@
 #include <inttypes.h>
 #include <stdbool.h>
 #include <string.h>
+#include <sys/param.h>
 
 #define MARK "\xef\xbb\xbf"
 
+/* What one step works with. */
 struct output {
-	const struct service_attributes *attributes;
+	struct http_splitter *splitter;
 	struct service_builder *batch;
 	struct clog_error *err;
-	bool cuts;
-	uint32_t line_count;
+	const char *pause; /* the step ends here */
 };
 
 /* Refuses compressed or UTF-16 data, which would become unreadable records if it were split at newline bytes. */
@@ -37,11 +38,11 @@ static int check_text(const char *text, size_t size, struct clog_error *err)
 /* Adds a line and a newline to the batch. It overwrites line[size] with the newline temporarily, to avoid a copy. */
 static int add(struct output *output, char *line, size_t size)
 {
-	const uint32_t number = ++output->line_count;
+	const uint32_t number = ++output->splitter->line_count;
 	if (number > HTTP_LINES_COUNT_MAX)
 		return clog_error_set(output->err, -EMSGSIZE, "too many lines in the request body (at most %u)",
 		                      HTTP_LINES_COUNT_MAX);
-	if (size >= SERVICE_RECORD_SIZE_MAX && !output->cuts)
+	if (size >= SERVICE_RECORD_SIZE_MAX && !output->splitter->cuts)
 		return clog_error_set(output->err, -EMSGSIZE,
 		                      "line %" PRIu32
 		                      " is too long (at most %u bytes, including the newline); shorten it, or start "
@@ -54,7 +55,7 @@ static int add(struct output *output, char *line, size_t size)
 		piece = size + 1 - at;
 		if (piece > SERVICE_RECORD_SIZE_MAX)
 			piece = service_character_border(line + at, SERVICE_RECORD_SIZE_MAX);
-		rc = service_builder_add(output->batch, line + at, piece, output->attributes);
+		rc = service_builder_add(output->batch, line + at, piece, output->splitter->attributes);
 	}
 	line[size] = behind;
 	if (rc == -EMSGSIZE)
@@ -67,17 +68,17 @@ static int add(struct output *output, char *line, size_t size)
 	                                rc == -ENOMEM ? "out of memory" : service_error(rc)->message);
 }
 
-int http_lines_split(char *text, size_t size, bool cuts, const struct service_attributes *attributes,
-                     struct service_builder *batch, struct clog_error *err)
+static void move(struct http_splitter *splitter, char *to)
 {
-	struct output output = {attributes, batch, err, cuts, 0};
-	int rc = check_text(text, size, err);
-	for (size_t at = 0, length; rc == 0 && at < size; at += length + 1) {
-		const char *const newline = memchr(text + at, '\n', size - at);
-		length = newline != NULL ? (size_t)(newline - text) - at : size - at;
-		rc = add(&output, text + at, length);
-	}
-	return rc;
+	splitter->at = splitter->scan = to;
+}
+
+static int take_line(struct output *output)
+{
+	struct http_splitter *const splitter = output->splitter;
+	char *const line = splitter->at, *const newline = memchr(line, '\n', (size_t)(splitter->last - line));
+	move(splitter, newline != NULL ? newline + 1 : splitter->last);
+	return add(output, line, (size_t)((newline != NULL ? newline : splitter->last) - line));
 }
 
 /* ---- JSON ---- */
@@ -108,21 +109,29 @@ static char *end_of_string(char *at, const char *end)
 	return NULL;
 }
 
-/* Returns the position just after the JSON value at `begin`, or NULL if the value is missing or unfinished. */
-static char *end_of_value(char *begin, const char *end)
+enum search { FOUND, PAUSED, MALFORMED };
+
+/* Moves splitter->scan to just after the JSON value at splitter->at. MALFORMED: it is missing or unfinished. */
+static enum search find_end(struct http_splitter *splitter, const char *end, const char *pause)
 {
-	size_t depth = 0;
-	for (char *at = begin; at < end; at++) {
+	size_t depth = splitter->depth;
+	char *at = splitter->scan;
+	bool found = false;
+	for (; !found && at < end && at < pause; at++) {
 		const bool closes = *at == ']' || *at == '}';
-		if (depth == 0 && (closes || *at == ',' || is_blank(*at)))
-			return at > begin ? at : NULL;
+		if (depth == 0 && (closes || *at == ',' || is_blank(*at))) {
+			splitter->scan = at;
+			splitter->depth = 0;
+			return at > splitter->at ? FOUND : MALFORMED;
+		}
 		if (*at == '"' && (at = end_of_string(at, end)) == NULL)
-			return NULL;
+			return MALFORMED;
 		depth += *at == '[' || *at == '{';
-		if (closes && --depth == 0)
-			return at + 1;
+		found = closes && --depth == 0;
 	}
-	return NULL;
+	splitter->scan = at;
+	splitter->depth = depth;
+	return found ? FOUND : at < end ? PAUSED : MALFORMED;
 }
 
 /* Adds a JSON value as one line. Removing its line breaks is safe, because they cannot occur inside strings. */
@@ -143,39 +152,63 @@ static int refuse_json(const struct output *output)
 	return clog_error_set(output->err, -EINVAL,
 	                      "invalid JSON in item %" PRIu32
 	                      " of the body: expected JSON objects or one JSON array; send other data as text/plain",
-	                      output->line_count + 1);
+	                      output->splitter->line_count + 1);
 }
 
-/* Adds each element of a JSON array as a line. `at` follows the opening bracket, and `last` is the closing one. */
-static int add_elements(struct output *output, char *at, const char *last)
+static int take_element(struct output *output)
 {
-	for (at = skip_blanks(at, last); at < last;) {
-		char *const end = end_of_value(at, last + 1);
-		char *const next = end != NULL ? skip_blanks(end, last) : NULL;
-		if (end == NULL || (next < last && *next != ','))
-			return refuse_json(output);
-		const int rc = add_value(output, at, end);
-		if (rc != 0 || next >= last)
-			return rc;
-		at = skip_blanks(next + 1, last);
-	}
+	struct http_splitter *const splitter = output->splitter;
+	const enum search search = find_end(splitter, splitter->last + 1, output->pause);
+	if (search != FOUND)
+		return search == PAUSED ? 0 : refuse_json(output);
+	char *const begin = splitter->at, *const end = splitter->scan, *const next = skip_blanks(end, splitter->last);
+	if (next < splitter->last && *next != ',')
+		return refuse_json(output);
+	move(splitter, next < splitter->last ? skip_blanks(next + 1, splitter->last) : next);
+	return add_value(output, begin, end);
+}
+
+static int take_value(struct output *output)
+{
+	struct http_splitter *const splitter = output->splitter;
+	char *const begin = splitter->at;
+	const enum search search = *begin == '{' || *begin == '[' ? find_end(splitter, splitter->last, output->pause)
+	                                                          : MALFORMED;
+	if (search != FOUND)
+		return search == PAUSED ? 0 : refuse_json(output);
+	char *const end = splitter->scan;
+	move(splitter, skip_blanks(end, splitter->last));
+	if (splitter->line_count > 0 || *begin != '[' || splitter->at < splitter->last)
+		return add_value(output, begin, end);
+	splitter->form = HTTP_LINES_ELEMENTS;
+	splitter->last = end - 1;
+	move(splitter, skip_blanks(begin + 1, splitter->last));
+	output->pause = splitter->at + MIN(splitter->step_size, (size_t)(end - splitter->at));
 	return 0;
 }
 
-int http_lines_split_json(char *text, size_t size, bool cuts, const struct service_attributes *attributes,
-                          struct service_builder *batch, struct clog_error *err)
+/* ---- Steps ---- */
+
+int http_lines_start(struct http_splitter *splitter, char *text, size_t size, struct clog_error *err)
 {
-	struct output output = {attributes, batch, err, cuts, 0};
-	const char *const last = text + size;
 	const size_t mark = size >= strlen(MARK) && memcmp(text, MARK, strlen(MARK)) == 0 ? strlen(MARK) : 0;
-	char *const first = skip_blanks(text + mark, last);
-	int rc = check_text(text, size, err);
-	for (char *at = first, *end; rc == 0 && at < last; at = skip_blanks(end, last)) {
-		end = *at == '{' || *at == '[' ? end_of_value(at, last) : NULL;
-		if (end == NULL)
-			return refuse_json(&output);
-		const bool only_array = at == first && *at == '[' && skip_blanks(end, last) == last;
-		rc = only_array ? add_elements(&output, at + 1, end - 1) : add_value(&output, at, end);
-	}
+	splitter->step_size = HTTP_LINES_STEP_SIZE;
+	splitter->last = text + size;
+	move(splitter, splitter->form == HTTP_LINES_TEXT ? text : skip_blanks(text + mark, splitter->last));
+	return check_text(text, size, err);
+}
+
+int http_lines_step(struct http_splitter *splitter, struct service_builder *batch, struct clog_error *err)
+{
+	static int (*const takes[])(struct output * output) = {
+		[HTTP_LINES_TEXT] = take_line, [HTTP_LINES_JSON] = take_value, [HTTP_LINES_ELEMENTS] = take_element};
+	const size_t left = (size_t)(splitter->last + 1 - splitter->scan);
+	const uint32_t pause_count = splitter->line_count + HTTP_LINES_STEP_COUNT;
+	struct output output = {splitter, batch, err, splitter->scan + MIN(splitter->step_size, left)};
+	int rc = 0;
+	while (rc == 0 && splitter->at < splitter->last && splitter->scan < output.pause &&
+	       splitter->line_count < pause_count)
+		rc = takes[splitter->form](&output);
+	splitter->done = splitter->at >= splitter->last;
 	return rc;
 }

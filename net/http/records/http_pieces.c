@@ -25,13 +25,19 @@ void http_pieces_start(struct http_request *request, uint64_t offset)
 	                                          .share = &request->connection->share};
 }
 
-bool http_pieces_fill(struct http_request *request)
+void http_pieces_fill(struct http_request *request)
 {
 	struct service_cursor *cursor = &request->cursor;
 	/* A message of a WebSocket is one piece. */
 	const size_t enough = request->websocket ? 1 : HTTP_FILL_SIZE;
 	assert(!request->pending);
-	for (; request->out_size < enough && cursor->offset < request->end; cursor->offset++) {
+	for (const uint64_t first = cursor->offset; request->out_size < enough && cursor->offset < request->end;
+	     cursor->offset++) {
+		/* Records that add nothing, such as empty ones, would never fill the buffer. */
+		if (cursor->offset >= first + HTTP_FILL_SIZE) {
+			http_wire_wake(request->connection);
+			break;
+		}
 		int rc = service_cursor_peek(cursor, request->end - cursor->offset);
 		request->pending = rc == SERVICE_PENDING;
 		if (rc == SERVICE_DONE)
@@ -40,11 +46,10 @@ bool http_pieces_fill(struct http_request *request)
 			request->failed(request, rc);
 		if (rc < 0 || request->pending || rc == SERVICE_CURSOR_NO_ROOM) {
 			http_wire_count(request->connection);
-			return false;
+			return;
 		}
 	}
 	/* Frees a fetch that is used up, so that a slow or idle client does not keep it. */
 	request->pending = service_cursor_peek(cursor, 0) == SERVICE_PENDING;
 	http_wire_count(request->connection);
-	return request->out_size == 0;
 }

@@ -31,9 +31,8 @@ static void failed(struct http_request *request, int status)
 
 static void more(struct http_request *request)
 {
-	/* Records without bytes leave nothing to write. */
-	while (request->cursor.offset < request->end && http_pieces_fill(request) && request->more != NULL)
-		;
+	if (request->cursor.offset < request->end)
+		http_pieces_fill(request);
 	if (!request->pending && request->more != NULL && request->cursor.offset >= request->end)
 		http_answer_finish(request);
 }

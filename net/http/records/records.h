@@ -1,12 +1,29 @@
-/* net/http/records/ has the handlers for records: appending (http_append.c, http_lines.c), reading one (http_record.c)
- * or many (http_range.c, http_tail.c, http_pieces.c, http_since.c), keys (http_keys.c), and a record's attributes as
- * headers (http_attributes.c).
+/* net/http/records/ has the handlers for records: appending (http_append.c) and decoding what is appended
+ * (http_decode.c, http_batch.c, http_lines.c), reading one (http_record.c) or many (http_range.c, http_tail.c,
+ * http_pieces.c, http_since.c), keys (http_keys.c), and a record's attributes as headers (http_attributes.c).
  *
  * May use: protocol/. */
 #ifndef CLOG_NET_HTTP_RECORDS_RECORDS_H
 #define CLOG_NET_HTTP_RECORDS_RECORDS_H
 
 #include "net/http/private.h"
+
+/* ---- http_decode.c ---- */
+
+#define HTTP_DECODE_SMALL_SIZE (16u << 10) /* bytes of an uncompressed body that is decoded at once */
+
+/* The outcome of decoding the body of an append. */
+struct http_decoded {
+	int status;
+	const char *sentence;                /* the error's message, or else a warning or "" */
+	const struct service_batch *records; /* NULL if the body is one record's value, or could not be decompressed */
+	const char *text;                    /* the body, decompressed */
+	size_t size;
+};
+/* Decodes the body of a pending request, and calls `cb` now or later, also if the connection has gone meanwhile. The
+ * outcome is valid during that call. */
+void http_decode(struct http_request *request,
+                 void (*cb)(struct http_request *request, const struct http_decoded *body));
 
 /* ---- http_keys.c ---- */
 
@@ -21,9 +38,9 @@ void http_keys_tell(struct http_request *request);
 void http_pieces_start(struct http_request *request, uint64_t offset);
 /* The callback that http_pieces_start gives the cursor: continues the answer of the request `arg`. */
 void http_pieces_fetched(void *arg);
-/* Adds records to the answer until its buffer is full enough or a read must wait. Returns true if the buffer is still
- * empty and it has not stopped for a read or an error. */
-bool http_pieces_fill(struct http_request *request);
+/* Adds records to the answer until its buffer is full enough or a read must wait. After HTTP_FILL_SIZE records it stops
+ * anyway, and asks for another turn. */
+void http_pieces_fill(struct http_request *request);
 
 /* Runs request->read once the memory budget for answers allows it, and answers with the result. */
 void http_record_read(struct http_request *request);

@@ -4,6 +4,7 @@
 #include "base/error/error.h"
 #include "service/readers/words.h"
 #include "service/service.h"
+#include "tests/net/http/steps.h"
 
 #include <errno.h>
 #include <setjmp.h>
@@ -16,6 +17,34 @@
 #include <cmocka.h>
 
 typedef int (*decode_cb)(const char *text, size_t size, struct service_builder *batch, struct clog_error *err);
+
+/* Decodes a text, and asserts that the smallest steps give the same records and the same sentence. */
+static int in_steps(bool is_array, const char *text, size_t size, struct service_builder *batch, struct clog_error *err)
+{
+	struct service_builder again = {0};
+	struct clog_error usual = {0}, small = {0};
+	unsigned steps = 0;
+	const int rc = steps_batch(is_array, text, size, HTTP_BATCH_STEP_SIZE, &steps, batch, &usual);
+	assert_int_equal(steps_batch(is_array, text, size, 1, &steps, &again, &small), rc);
+	assert_string_equal(small.text, usual.text);
+	assert_true(rc != 0 || (again.batch.count == batch->batch.count && again.data.size == batch->data.size));
+	if (rc == 0 && again.data.size > 0)
+		assert_memory_equal(again.data.data, batch->data.data, again.data.size);
+	service_builder_finish(&again);
+	if (err != NULL)
+		*err = usual;
+	return rc;
+}
+
+static int as_array(const char *text, size_t size, struct service_builder *batch, struct clog_error *err)
+{
+	return in_steps(true, text, size, batch, err);
+}
+
+static int as_lines(const char *text, size_t size, struct service_builder *batch, struct clog_error *err)
+{
+	return in_steps(false, text, size, batch, err);
+}
 
 static void take(decode_cb decode, const char *text, const char *data, uint32_t count)
 {
@@ -87,23 +116,23 @@ static void only_whole_base64_is_taken(void **state)
 		snprintf(text, sizeof text, "{\"record\":{\"value\":\"%s\"}}", values[i]);
 		refuse(http_json_produce, text, -EINVAL);
 	}
-	take(http_json_list, "[\"YQ==\",\"YWI=\",\"YWJj\"]", "aababc", 3);
-	take(http_json_list, "[\"YR==\",\"YWJ=\"]", "aab", 2);
+	take(as_array, "[\"YQ==\",\"YWI=\",\"YWJj\"]", "aababc", 3);
+	take(as_array, "[\"YR==\",\"YWJ=\"]", "aab", 2);
 }
 
 static void a_list_and_lines_are_the_same_records(void **state)
 {
 	(void)state;
-	take(http_json_list, "[\"YQ==\", {\"value\":\"Yg==\"}, \"\"]", "ab", 3);
-	take(http_json_lines, "\"YQ==\"\n\n {\"value\":\"Yg==\"}\r\n\"\"", "ab", 3);
-	take(http_json_list, "[]", "", 0);
-	take(http_json_lines, "\n\n", "", 0);
-	refuse(http_json_list, "{\"value\":\"YQ==\"}", -EINVAL);
-	refuse(http_json_list, "[1]", -EINVAL);
-	take(http_json_list, "[{\"value\":\"YQ==\",\"offset\":1}]", "a", 1);
-	refuse(http_json_list, "[{\"value\":\"YQ==\",\"offset\":\"x\"}]", -EINVAL);
-	refuse(http_json_lines, "\"YQ==\" \"YQ==\"\n", -EINVAL);
-	refuse(http_json_lines, "{\"value\":\n\"YQ==\"}\n", -EINVAL);
+	take(as_array, "[\"YQ==\", {\"value\":\"Yg==\"}, \"\"]", "ab", 3);
+	take(as_lines, "\"YQ==\"\n\n {\"value\":\"Yg==\"}\r\n\"\"", "ab", 3);
+	take(as_array, "[]", "", 0);
+	take(as_lines, "\n\n", "", 0);
+	refuse(as_array, "{\"value\":\"YQ==\"}", -EINVAL);
+	refuse(as_array, "[1]", -EINVAL);
+	take(as_array, "[{\"value\":\"YQ==\",\"offset\":1}]", "a", 1);
+	refuse(as_array, "[{\"value\":\"YQ==\",\"offset\":\"x\"}]", -EINVAL);
+	refuse(as_lines, "\"YQ==\" \"YQ==\"\n", -EINVAL);
+	refuse(as_lines, "{\"value\":\n\"YQ==\"}\n", -EINVAL);
 }
 
 static void malformed_attributes_are_refused(void **state)
@@ -125,9 +154,9 @@ static void malformed_attributes_are_refused(void **state)
 	(void)state;
 	for (size_t i = 0; i < sizeof fields / sizeof fields[0]; i++) {
 		snprintf(text, sizeof text, "[{\"value\":null,%s}]", fields[i]);
-		refuse(http_json_list, text, -EINVAL);
+		refuse(as_array, text, -EINVAL);
 	}
-	take(http_json_list, "[{\"value\":null,\"key\":null,\"headers\":null,\"producer_time\":1700000000123}]", "", 1);
+	take(as_array, "[{\"value\":null,\"key\":null,\"headers\":null,\"producer_time\":1700000000123}]", "", 1);
 }
 
 static void an_offset_is_a_number_up_to_2_to_the_63(void **state)
@@ -166,11 +195,11 @@ static void nesting_is_bounded_before_it_is_parsed(void **state)
 	(void)state;
 	memset(deep, '[', sizeof deep - 1);
 	deep[sizeof deep - 1] = '\0';
-	refuse(http_json_list, deep, -EINVAL);
-	refuse(http_json_list, "[[[[[]]]]]", -EINVAL);
-	take(http_json_list, "[\"\",\"\"]", "", 2);
+	refuse(as_array, deep, -EINVAL);
+	refuse(as_array, "[[[[[]]]]]", -EINVAL);
+	take(as_array, "[\"\",\"\"]", "", 2);
 	/* What is in a text is no nesting. */
-	refuse(http_json_list, "[\"[[[[[[\\\"[[\"]", -EINVAL);
+	refuse(as_array, "[\"[[[[[[\\\"[[\"]", -EINVAL);
 }
 
 static void values_are_bounded_before_they_are_built(void **state)
@@ -182,11 +211,11 @@ static void values_are_bounded_before_they_are_built(void **state)
 	for (size_t i = 0; i < count; i++)
 		memcpy(text + 1 + 3 * i, "\"\",", 3);
 	memcpy(text + 3 * count, "]", 2);
-	refuse(http_json_list, text, -EMSGSIZE);
+	refuse(as_array, text, -EMSGSIZE);
 	for (size_t i = 0; i < count; i++)
 		memcpy(text + 3 * i, "\"\"\n", 3);
 	text[3 * count] = '\0';
-	refuse(http_json_lines, text, -EMSGSIZE);
+	refuse(as_lines, text, -EMSGSIZE);
 	free(text);
 }
 
@@ -199,13 +228,13 @@ static void the_largest_record_is_taken_and_no_larger_one(void **state)
 	memset(text + 1, 'A', encoded);
 	memcpy(text + 1 + encoded, "\"", 2);
 	struct service_builder batch = {0};
-	assert_int_equal(http_json_lines(text, strlen(text), &batch, NULL), 0);
+	assert_int_equal(as_lines(text, strlen(text), &batch, NULL), 0);
 	assert_int_equal(batch.batch.sizes[0], SERVICE_RECORD_SIZE_MAX);
 	service_builder_finish(&batch);
 	memcpy(text + 1 + encoded, "AA==\"", 6);
-	refuse(http_json_lines, text, -EMSGSIZE);
+	refuse(as_lines, text, -EMSGSIZE);
 	memcpy(text + 1 + encoded, "AAAA\"", 6);
-	refuse(http_json_lines, text, -EMSGSIZE);
+	refuse(as_lines, text, -EMSGSIZE);
 	free(text);
 }
 
@@ -231,11 +260,11 @@ static void the_lines_that_http_and_clog_print_are_taken(void **state)
 	char list[sizeof text + 2];
 	size_t size;
 	char *line = http_json_record(&record, "a", "", "\n", &size);
-	take(http_json_lines, line, "a", 1);
+	take(as_lines, line, "a", 1);
 	free(line);
-	take(http_json_lines, text, "a", 1);
+	take(as_lines, text, "a", 1);
 	snprintf(list, sizeof list, "[%s]", text);
-	take(http_json_list, list, "a", 1);
+	take(as_array, list, "a", 1);
 }
 
 /* Bodies as Windows saves them: with a mark, and in UTF-16 of either order. */
@@ -248,7 +277,7 @@ static void a_text_may_come_from_windows(void **state)
 	(void)state;
 	take(http_json_produce, text, "a", 1);
 	take(http_json_produce, "\xef\xbb\xbf{\"record\":{\"value\":\"YQ==\"}}", "a", 1);
-	take(http_json_lines, "\xef\xbb\xbf\"YQ==\"\r\"Yg==\"\r\n\r\n{\"Value\":\"Yw==\"}", "abc", 3);
+	take(as_lines, "\xef\xbb\xbf\"YQ==\"\r\"Yg==\"\r\n\r\n{\"Value\":\"Yw==\"}", "abc", 3);
 	for (int big = 0; big <= 1; big++) {
 		memcpy(wide, big ? "\xfe\xff" : "\xff\xfe", 2);
 		for (size_t i = 0; i < size; i++) {
@@ -296,7 +325,7 @@ static void a_refusal_names_its_cause(void **state)
 	}
 	struct service_builder batch = {0};
 	struct clog_error err = {0};
-	assert_int_equal(http_json_lines("[\"YQ==\"]", 8, &batch, &err), -EINVAL);
+	assert_int_equal(as_lines("[\"YQ==\"]", 8, &batch, &err), -EINVAL);
 	assert_non_null(strstr(err.text, "application/json"));
 }
 
@@ -341,6 +370,58 @@ static void a_string_that_does_not_fit_its_key_is_refused(void **state)
 	}
 }
 
+static void an_array_reports_its_worst_flaw_wherever_its_steps_end(void **state)
+{
+	static const char *const cases[][2] = {
+		{"[\"\",1,\"\",2]", "record 1: "},
+		{"[1,\"\",{\"Key\":\"\",\"key\":\"\"},{\"Value\":1,\"value\":1}]", "duplicate JSON key \"key\""},
+		{"[1,{\"Key\":\"\",\"key\":\"\"},x,y]", "invalid JSON at byte 24: "},
+		{"[1,x,\"\",[[[[]]]]]", "nested too deeply (at most 4 levels) at byte 11"},
+		{"[\"\",\"\",]", "invalid JSON at byte 8: check for a trailing comma"},
+		{"[\"\",,\"\"]", "invalid JSON at byte 5: unexpected token near ','"},
+		{"[\"\",\"\",", "invalid JSON at byte 7: ']' expected near end of file"},
+		{"[\"\",\"\"] [1,2]", "end of file expected near '['"},
+		{"{\"a\":1,\"b\":2}", "expected an array of records"},
+	};
+	for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+		struct service_builder batch = {0};
+		struct clog_error err = {0};
+		assert_int_equal(as_array(cases[i][0], strlen(cases[i][0]), &batch, &err), -EINVAL);
+		if (strstr(err.text, cases[i][1]) == NULL)
+			fail_msg("%s: %s", cases[i][0], err.text);
+		service_builder_finish(&batch);
+	}
+}
+
+/* Counts the steps for so many records of `digits` base64 digits each. */
+static unsigned count_steps(bool is_array, unsigned count, size_t digits)
+{
+	struct service_builder batch = {0};
+	char *const text = malloc(count * (digits + 3) + 1), *end = text;
+	unsigned steps = 0;
+	*end++ = is_array ? '[' : ' ';
+	for (unsigned i = 0; i < count; i++) {
+		*end++ = '"';
+		end = (char *)memset(end, 'A', digits) + digits;
+		*end++ = '"';
+		*end++ = (char)(!is_array ? '\n' : i + 1 < count ? ',' : ']');
+	}
+	assert_int_equal(steps_batch(is_array, text, (size_t)(end - text), HTTP_BATCH_STEP_SIZE, &steps, &batch, NULL),
+	                 0);
+	assert_int_equal(batch.batch.count, count);
+	service_builder_finish(&batch);
+	free(text);
+	return steps;
+}
+
+static void a_step_takes_few_records_and_few_bytes(void **state)
+{
+	for (int is_array = 0; is_array <= 1; is_array++) {
+		assert_int_equal(count_steps(is_array, 10 * HTTP_BATCH_STEP_COUNT, 0), 10);
+		assert_int_equal(count_steps(is_array, 20, HTTP_BATCH_STEP_SIZE / 2), 10);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -359,6 +440,8 @@ int main(void)
 		cmocka_unit_test(the_lines_that_http_and_clog_print_are_taken),
 		cmocka_unit_test(sizes_durations_and_switches_may_be_strings),
 		cmocka_unit_test(a_string_that_does_not_fit_its_key_is_refused),
+		cmocka_unit_test(an_array_reports_its_worst_flaw_wherever_its_steps_end),
+		cmocka_unit_test(a_step_takes_few_records_and_few_bytes),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -4,6 +4,7 @@
 #include "base/error/error.h"
 #include "net/http/protocol/http_gzip.h"
 #include "service/service.h"
+#include "tests/net/http/steps.h"
 
 #include <errno.h>
 #include <setjmp.h>
@@ -18,15 +19,16 @@
 /* "a\nb\n", as gzip -n packs it. */
 #define PACKED "\x1f\x8b\x08\x00\x00\x00\x00\x00\x00\x03\x4b\xe4\x4a\xe2\x02\x00\x97\x2a\x57\x18\x04\x00\x00\x00"
 
-/* `expected` has a | behind each record, or else is a part of the sentence. */
-static void assert_split(bool json, const char *text, size_t size, int status, const char *expected)
+/* `expected` has a | behind each record, or else is a part of the sentence. Returns the number of steps. */
+static unsigned split(bool json, const char *text, size_t size, size_t step_size, int status, const char *expected)
 {
+	unsigned steps = 0;
 	struct service_builder builder = {0};
 	struct clog_error err = {0};
 	char *const copy = memcpy(malloc(size + 1), text, size);
 	char shown[256], *end = shown;
 	copy[size] = '\0';
-	const int rc = (json ? http_lines_split_json : http_lines_split)(copy, size, false, NULL, &builder, &err);
+	const int rc = steps_lines(json, copy, size, step_size, &steps, &builder, &err);
 	if (rc != status || (rc != 0 && strstr(err.text, expected) == NULL))
 		fail_msg("%.40s: %d, %s", text, rc, err.text);
 	for (size_t i = 0, at = 0; rc == 0 && expected != NULL && i < builder.batch.count;
@@ -37,6 +39,13 @@ static void assert_split(bool json, const char *text, size_t size, int status, c
 		assert_string_equal(shown, expected);
 	service_builder_finish(&builder);
 	free(copy);
+	return steps;
+}
+
+static void assert_split(bool json, const char *text, size_t size, int status, const char *expected)
+{
+	split(json, text, size, HTTP_LINES_STEP_SIZE, status, expected);
+	split(json, text, size, 1, status, expected);
 }
 
 static void each_line_is_a_record_that_ends_with_a_newline(void **state)
@@ -116,6 +125,55 @@ static void gzip_is_unpacked_whole_or_refused(void **state)
 	assert_int_equal(unpack(twice, size, 8), -EINVAL);
 }
 
+/* Counts the steps for so many lines, or elements of an array, of `size` bytes with their separator. */
+static unsigned count_steps(bool json, size_t count, size_t size)
+{
+	char *const text = memset(malloc(count * size + 1), '1', count * size + 1);
+	for (size_t i = 1; i <= count; i++)
+		text[i * size - !json] = (char)(!json ? '\n' : i < count ? ',' : ']');
+	text[0] = json ? '[' : '1';
+	const unsigned steps = split(json, text, count * size + json, HTTP_LINES_STEP_SIZE, 0, NULL);
+	free(text);
+	return steps;
+}
+
+static void a_step_takes_few_lines_and_few_bytes(void **state)
+{
+	assert_int_equal(count_steps(false, (size_t)10 * HTTP_LINES_STEP_COUNT, 2), 10);
+	assert_int_equal(count_steps(true, (size_t)10 * HTTP_LINES_STEP_COUNT, 2), 10);
+	assert_int_equal(count_steps(false, 20, HTTP_LINES_STEP_SIZE / 2), 10);
+	/* An array is read twice, because only its end shows that nothing follows it. */
+	assert_in_range(count_steps(true, 20, HTTP_LINES_STEP_SIZE / 2), 20, 21);
+}
+
+static unsigned count_gzip_steps(const void *data, size_t size, size_t plain_size)
+{
+	struct http_gzip gzip;
+	struct buffer plain = {0};
+	unsigned steps = 0;
+	assert_int_equal(http_gzip_init(&gzip, data, size, plain_size, NULL), 0);
+	for (; !gzip.done; steps++)
+		assert_int_equal(http_gzip_step(&gzip, &plain, NULL), 0);
+	assert_int_equal(plain.size, plain_size);
+	http_gzip_finish(&gzip);
+	buffer_finish(&plain);
+	return steps;
+}
+
+static void a_step_of_gzip_takes_and_gives_few_bytes(void **state)
+{
+	static unsigned char zeros[4 * HTTP_GZIP_STEP_SIZE - 1], packed[4 * HTTP_GZIP_STEP_SIZE];
+	z_stream stream = {.next_in = zeros, .avail_in = sizeof zeros, .next_out = packed, .avail_out = sizeof packed};
+	assert_int_equal(deflateInit2(&stream, 1, Z_DEFLATED, 16 + MAX_WBITS, 8, Z_DEFAULT_STRATEGY), Z_OK);
+	assert_int_equal(deflate(&stream, Z_FINISH), Z_STREAM_END);
+	assert_int_equal(count_gzip_steps(packed, stream.total_out, sizeof zeros), 4);
+	deflateEnd(&stream);
+	const size_t each = sizeof PACKED - 1, count = sizeof packed / each;
+	for (size_t i = 0; i < count; i++)
+		memcpy(packed + i * each, PACKED, each);
+	assert_int_equal(count_gzip_steps(packed, count * each, count * 4), 4);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -124,6 +182,8 @@ int main(void)
 		cmocka_unit_test(compressed_bytes_and_utf_16_are_not_lines),
 		cmocka_unit_test(a_refusal_names_the_limit),
 		cmocka_unit_test(gzip_is_unpacked_whole_or_refused),
+		cmocka_unit_test(a_step_takes_few_lines_and_few_bytes),
+		cmocka_unit_test(a_step_of_gzip_takes_and_gives_few_bytes),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }
