@@ -105,6 +105,7 @@ int http_open(struct http **made, struct uv_loop_s *loop, struct service *servic
 	snprintf(http->listen, sizeof http->listen, "%s", options->acceptor.listen);
 	uv_timer_init(loop, &http->sweep);
 	http->sweep.data = http;
+	TAILQ_INIT(&http->decodings);
 	*made = http; /* the caller's, also when it could not be opened: it has handles on the loop */
 	if (options->leases != NULL)
 		http_lease_resume_all(http, options->leases);

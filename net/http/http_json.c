@@ -34,8 +34,8 @@ char *http_json_book(const struct service_record *record, const void *data, size
 
 /* ---- Reading ---- */
 
-static int take_record(struct record_json_reader *reader, json_t *json, struct service_builder *batch,
-                       struct clog_error *err)
+int http_json_take_record(struct record_json_reader *reader, json_t *json, struct service_builder *batch,
+                          struct clog_error *err)
 {
 	const uint32_t index = batch->batch.count;
 	struct clog_error cause;
@@ -53,12 +53,11 @@ static int take_record(struct record_json_reader *reader, json_t *json, struct s
 	return 0;
 }
 
-/* Bounds what the parser will build, before it builds anything. */
-static int bound(const char *text, size_t size, struct clog_error *err)
+int http_json_scan(struct http_json_scan *scan, const char *text, size_t size, struct clog_error *err)
 {
-	unsigned depth = 0, values = 0;
+	unsigned depth = scan->at > 0, values = scan->values;
 	bool quoted = false;
-	for (size_t i = 0; i < size; i++) {
+	for (size_t i = scan->at; i < size; i++) {
 		if (quoted) {
 			if (text[i] == '\\')
 				i++;
@@ -76,7 +75,12 @@ static int bound(const char *text, size_t size, struct clog_error *err)
 		if (text[i] == ',' && ++values > HTTP_BATCH_COUNT_MAX)
 			return clog_error_set(err, -EMSGSIZE, "the JSON has too many values (at most %u)",
 			                      HTTP_BATCH_COUNT_MAX);
+		if (text[i] == ',' && depth == 1 && scan->pause_at > 0 &&
+		    (i >= scan->pause_at || values >= scan->pause_values))
+			size = i + 1;
 	}
+	scan->at = size;
+	scan->values = values;
 	return 0;
 }
 
@@ -85,7 +89,7 @@ static int parse(const char *text, size_t size, size_t flags, json_t **json, str
 	struct http_saved saved;
 	int rc = http_saved_take(&saved, text, size, err);
 	if (rc == 0)
-		rc = bound(saved.text, saved.size, err);
+		rc = http_json_scan(&(struct http_json_scan){0}, saved.text, saved.size, err);
 	if (rc == 0)
 		rc = http_saved_parse(saved.text, saved.size, flags, json, err);
 	http_saved_finish(&saved);
@@ -123,7 +127,7 @@ int http_json_produce(const char *text, size_t size, struct service_builder *bat
 	if (!json_is_string(value) && !tombstone)
 		rc = clog_error_set(err, -EINVAL, "invalid body: expected {\"record\":{\"value\":\"BASE64\"}}");
 	if (rc == 0)
-		rc = take_record(&reader, record, batch, err);
+		rc = http_json_take_record(&reader, record, batch, err);
 	record_json_reader_finish(&reader);
 	json_decref(json);
 	return rc;
@@ -141,82 +145,6 @@ int http_json_consume(const char *text, size_t size, uint64_t *offset, struct cl
 	else
 		*offset = (uint64_t)json_integer_value(value);
 	json_decref(json);
-	return rc;
-}
-
-int http_json_list(const char *text, size_t size, struct service_builder *batch, struct clog_error *err)
-{
-	struct record_json_reader reader;
-	json_t *json;
-	int rc = parse(text, size, JSON_ALLOW_NUL, &json, err);
-	if (rc != 0)
-		return rc;
-	rc = record_json_reader_init(&reader, RECORD_JSON_STRICT, size, err);
-	if (!json_is_array(json))
-		rc = clog_error_set(
-			err, -EINVAL,
-			"invalid body: expected an array of records, each either \"BASE64\" or {\"value\":\"BASE64\"}");
-	for (size_t i = 0; rc == 0 && i < json_array_size(json); i++)
-		rc = take_record(&reader, json_array_get(json, i), batch, err);
-	record_json_reader_finish(&reader);
-	json_decref(json);
-	return rc;
-}
-
-static bool is_empty(const char *line, size_t size)
-{
-	for (size_t i = 0; i < size; i++)
-		if (memchr(" \t\r\n", line[i], 4) == NULL)
-			return false;
-	return true;
-}
-
-static int take_line(struct record_json_reader *reader, const char *line, size_t size, struct service_builder *batch,
-                     struct clog_error *err)
-{
-	const uint32_t index = batch->batch.count;
-	struct clog_error cause = {0};
-	json_t *json;
-	int rc = bound(line, size, err);
-	if (rc != 0)
-		return rc;
-	const char *first = line;
-	while (first < line + size && (*first == ' ' || *first == '\t'))
-		first++;
-	if (first < line + size && *first == '[')
-		return clog_error_set(err, -EINVAL,
-		                      "record %" PRIu32
-		                      " is a JSON array, but NDJSON needs one record per line; send arrays with "
-		                      "Content-Type: application/json",
-		                      index);
-	/* A record alone may be a text, which is no document of its own to all parsers. */
-	rc = http_saved_parse(line, size, JSON_DECODE_ANY | JSON_ALLOW_NUL, &json, &cause);
-	if (rc != 0)
-		return clog_error_set(err, rc, "record %" PRIu32 ": %s", index, cause.text);
-	rc = take_record(reader, json, batch, err);
-	json_decref(json);
-	return rc;
-}
-
-int http_json_lines(const char *text, size_t size, struct service_builder *batch, struct clog_error *err)
-{
-	struct http_saved saved;
-	struct record_json_reader reader = {0};
-	int rc = http_saved_take(&saved, text, size, err);
-	if (rc == 0)
-		rc = record_json_reader_init(&reader, RECORD_JSON_STRICT, size, err);
-	size_t line_size;
-	for (size_t at = 0; rc == 0 && at < saved.size; at += line_size) {
-		const char *const line = saved.text + at;
-		/* Neither of the two is ever in a text of JSON. */
-		for (line_size = 0; at + line_size < saved.size && line[line_size] != '\n' && line[line_size] != '\r';)
-			line_size++;
-		line_size += at + line_size < saved.size;
-		if (!is_empty(line, line_size))
-			rc = take_line(&reader, line, line_size, batch, err);
-	}
-	record_json_reader_finish(&reader);
-	http_saved_finish(&saved);
 	return rc;
 }
 

@@ -11,6 +11,7 @@
 
 struct clog_error;
 struct json_t;
+struct record_json_reader;
 struct service_builder;
 struct service_delivery;
 struct service_record;
@@ -32,10 +33,18 @@ int http_json_parse(const char *text, size_t size, struct json_t **json, struct 
 int http_json_produce(const char *text, size_t size, struct service_builder *batch, struct clog_error *err);
 /* {"offset":N}, its request to read. */
 int http_json_consume(const char *text, size_t size, uint64_t *offset, struct clog_error *err);
-/* A list of records. */
-int http_json_list(const char *text, size_t size, struct service_builder *batch, struct clog_error *err);
-/* The same, a record on each line, without the list around them. Empty lines are passed over. */
-int http_json_lines(const char *text, size_t size, struct service_builder *batch, struct clog_error *err);
+/* Adds one parsed record to a batch, and keeps the batch within its maxima. */
+int http_json_take_record(struct record_json_reader *reader, struct json_t *json, struct service_builder *batch,
+                          struct clog_error *err);
+/* How far a text has been checked against the maxima. Zero it to check a whole text. */
+struct http_json_scan {
+	size_t at;
+	unsigned values;
+	size_t pause_at;       /* unless it is 0: pause after a comma of the outermost array, from this position on, */
+	unsigned pause_values; /* or once there are so many values */
+};
+/* Bounds what the parser will build, before it builds anything. */
+int http_json_scan(struct http_json_scan *scan, const char *text, size_t size, struct clog_error *err);
 /* What service_delivery_json writes, each key optional; or the text that service_delivery_parse reads, which gives the
  * results. 0, "" and null lift a setting. The text has a NUL behind it. */
 int http_json_delivery(const char *text, size_t size, struct service_delivery *delivery, char *dead_letter,

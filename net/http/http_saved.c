@@ -136,37 +136,40 @@ static int normalize_key(json_t *object, const char *key, json_t *value, struct 
 	return json_object_set_new(object, small, normal) == 0 ? 0 : clog_error_set(err, -ENOMEM, "out of memory");
 }
 
-/* Recursively lower-cases keys and converts loosely written integers. The nesting depth has been limited already. */
-static int normalize(json_t *json, struct clog_error *err)
+int http_saved_normalize(json_t *json, struct clog_error *err)
 {
 	const char *key;
 	json_t *value;
 	void *next;
 	size_t i;
 	int rc = 0;
-	json_array_foreach(json, i, value) if (rc == 0 && !json_is_string(value)) rc = normalize(value, err);
+	json_array_foreach(json, i, value) if (rc == 0 && !json_is_string(value)) rc = http_saved_normalize(value, err);
 	json_object_foreach_safe(json, next, key, value)
 	{
 		if (rc == 0 && !json_is_string(value))
-			rc = normalize(value, err);
+			rc = http_saved_normalize(value, err);
 		if (rc == 0)
 			rc = normalize_key(json, key, value, err);
 	}
 	return rc;
 }
 
+int http_saved_refuse(const char *text, size_t size, const json_error_t *error, struct clog_error *err)
+{
+	if (json_error_code(error) == json_error_out_of_memory)
+		return clog_error_set(err, -ENOMEM, "out of memory");
+	const char *const cause = cause_of(text, size, (size_t)error->position);
+	return clog_error_set(err, -EINVAL, "invalid JSON at byte %d%s%s: %.200s", error->position,
+	                      cause != NULL ? ": " : "", cause != NULL ? cause : "", error->text);
+}
+
 int http_saved_parse(const char *text, size_t size, size_t flags, json_t **json, struct clog_error *err)
 {
 	json_error_t error;
 	*json = json_loadb(text, size, JSON_REJECT_DUPLICATES | flags, &error);
-	if (*json == NULL && json_error_code(&error) == json_error_out_of_memory)
-		return clog_error_set(err, -ENOMEM, "out of memory");
-	if (*json == NULL) {
-		const char *const cause = cause_of(text, size, (size_t)error.position);
-		return clog_error_set(err, -EINVAL, "invalid JSON at byte %d%s%s: %.200s", error.position,
-		                      cause != NULL ? ": " : "", cause != NULL ? cause : "", error.text);
-	}
-	const int rc = normalize(*json, err);
+	if (*json == NULL)
+		return http_saved_refuse(text, size, &error, err);
+	const int rc = http_saved_normalize(*json, err);
 	if (rc != 0) {
 		json_decref(*json);
 		*json = NULL;

@@ -6,6 +6,7 @@
 #include <stddef.h>
 
 struct clog_error;
+struct json_error_t;
 struct json_t;
 
 /* A text without its byte-order mark, in UTF-8. */
@@ -22,6 +23,10 @@ void http_saved_finish(struct http_saved *saved);
 /* Parses JSON with the given jansson flags; the caller frees *json. Keys are case-insensitive, and "offset", "bytes"
  * and "seconds" may be quoted digits or end in .0. Returns 0, or -EINVAL or -ENOMEM with a message. */
 int http_saved_parse(const char *text, size_t size, size_t flags, struct json_t **json, struct clog_error *err);
+/* Its parts. The first explains jansson's error in a text. The second recursively lower-cases keys and converts loosely
+ * written integers, so the nesting must be bounded. */
+int http_saved_refuse(const char *text, size_t size, const struct json_error_t *error, struct clog_error *err);
+int http_saved_normalize(struct json_t *json, struct clog_error *err);
 /* In the top level of a parsed request, replaces the strings that stand for sizes, durations and yes or no with the
  * numbers and booleans that they mean: "bytes":"50MiB", "seconds":"7d", "pause_ms":"30s", "final":"yes". -EINVAL,
  * -ENOMEM, each with a message. */

@@ -27,6 +27,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <sys/queue.h>
 
 #include <uv.h>
 
@@ -88,6 +89,8 @@ struct http {
 	struct http_worker *workers;
 	unsigned request_count; /* those without a connection, too */
 	struct pool bodies;     /* bytes */
+	TAILQ_HEAD(, http_decoding) decodings; /* the queue of records/http_decode.c */
+	struct turn_task decoder;              /* does the next step of the first */
 	struct observe_limit ambiguous_limit; /* of the event input_ambiguous */
 	struct observe_limit lines_limit;     /* of the event lines_refused */
 	bool split_long_lines;

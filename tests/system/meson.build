@@ -97,6 +97,7 @@ folders = {
   'http': {
     'browser': 120,
     'http_archive': 120,
+    'http_batches': 120,
     'http_calls': 180,
     'http_cluster': 180,
     'http_curl': 120,

@@ -1,8 +1,7 @@
 /* http_decode: turns the body of an append into records.
  *
  * A large or compressed body takes many steps, and its text and records need memory that no pool counts. So such bodies
- * wait in a queue, and only the first is being decoded. Each waiting connection does one step of that in each of its
- * turns, which gives the queue the same share of the loop as so many other busy clients. */
+ * wait in a queue, and only the first is being decoded. Each step is a task of the loop's budget. */
 #include "net/http/records/records.h"
 
 #include "base/error/advice.h"
@@ -13,6 +12,7 @@
 #include "net/http/records/http_lines.h"
 
 #include <errno.h>
+#include <stddef.h>
 #include <stdlib.h>
 
 struct http_decoding {
@@ -122,7 +122,6 @@ static void end(struct http_decoding *decoding, int status)
 	const struct http_decoded body = {status, decoding->err.text,
 	                                  decoding->has_records ? &decoding->records.batch : NULL, decoding->text,
 	                                  decoding->size};
-	decoding->request->retry = NULL;
 	decoding->cb(decoding->request, &body);
 	service_builder_finish(&decoding->records);
 	http_batch_finish(&decoding->batch);
@@ -144,33 +143,19 @@ static void dequeue(struct http *http)
 		TAILQ_REMOVE(&http->decodings, next, link);
 		TAILQ_INSERT_HEAD(&http->decodings, next, link);
 	}
-	if (TAILQ_EMPTY(&http->decodings))
-		uv_idle_stop(&http->decoding_idle);
 }
 
-static void advance(struct http *http)
+static void advance(struct turn_task *task)
 {
+	struct http *const http = (struct http *)((char *)task - offsetof(struct http, decoder));
 	struct http_decoding *const first = TAILQ_FIRST(&http->decodings);
 	const int rc = http->stopping && first->request->connection == NULL ? -ESHUTDOWN : first->step(first);
-	if (rc == 0 && first->step != NULL)
-		return;
-	dequeue(http);
-	end(first, rc);
-}
-
-static void take_turn(struct http_request *request)
-{
-	request->retry = take_turn;
-	http_wire_wake(request->connection);
-	advance(request->http);
-}
-
-/* A client that has hung up has no turns. */
-static void on_idle(uv_idle_t *idle)
-{
-	struct http *const http = idle->data;
-	if (TAILQ_FIRST(&http->decodings)->request->connection == NULL)
-		advance(http);
+	if (rc != 0 || first->step == NULL) {
+		dequeue(http);
+		end(first, rc);
+	}
+	if (!TAILQ_EMPTY(&http->decodings))
+		turn_queue(task, TURN_REQUEST);
 }
 
 void http_decode(struct http_request *request,
@@ -197,7 +182,6 @@ void http_decode(struct http_request *request,
 		return;
 	}
 	TAILQ_INSERT_TAIL(&http->decodings, decoding, link);
-	uv_idle_start(&http->decoding_idle, on_idle);
-	request->retry = take_turn;
-	http_wire_wake(request->connection);
+	http->decoder.run = advance;
+	turn_queue(&http->decoder, TURN_REQUEST);
 }

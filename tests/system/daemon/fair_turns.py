@@ -27,7 +27,7 @@ PORTS = {HTTP_PORT: "http", GRPC_PORT: "grpc", KAFKA_PORT: "kafka"}
 REQUESTS = {HTTP_PORT: http_request("/v1/logs"), KAFKA_PORT: kafka_frame(MetadataRequest[1](None)),
             GRPC_PORT: GREETING + http2.call(1, "/grpc.health.v1.Health/Check")}
 CONNECTIONS_MAX = 4096
-LINES = b'{"value":"eA=="}\n' * 2000
+LINES = b'{"value":"eA=="}\n' * 900  # a body that is decoded in one step
 BATCH = http_request("/v1/records", "POST",
                      f"Content-Type: application/x-ndjson\r\nContent-Length: {len(LINES)}\r\n") + LINES
 SCRAPE = http_request("/metrics", headers="Connection: close\r\n")
@@ -92,7 +92,7 @@ class Plain(Turns):
                 until(lambda: sleeps_in(writer.native_id) == b"request_wait_answer", 30, "the write waits")
             writer.join()
         self.assertEqual({client.recv(12) for client in clients}, {b"HTTP/1.1 201"})
-        self.assertLess(read(self.member.path("log/stream")).index(b"mine"), 15 * 2000)
+        self.assertLess(read(self.member.path("log/stream")).index(b"mine"), 15 * 900)
 
     def test_a_reader_of_the_stream_ends_a_turn_with_each_large_read(self):
         self.append_large(40)
