@@ -36,9 +36,11 @@ int log_add_segment(struct log *log, struct log_segment *segment)
 {
 	int rc = log_reserve((void **)&log->segments, &log->segment_capacity, log->segment_count,
 	                     sizeof *log->segments);
-	if (rc == 0)
-		log->segments[log->segment_count++] = segment;
-	return rc;
+	if (rc != 0)
+		return rc;
+	segment->number = log->segment_count > 0 ? log_last_segment(log)->number + 1 : 0;
+	log->segments[log->segment_count++] = segment;
+	return 0;
 }
 
 int log_note_reserve(struct log *log)

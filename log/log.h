@@ -36,6 +36,7 @@ struct clog_error;
 #define LOG_STATE_SIZE_MAX (16u << 20)       /* bytes of the user's state in a footer */
 #define LOG_ROUND_SIZE_MAX (32u << 20)       /* bytes written between two syncs, but for one frame that is larger */
 #define LOG_LARGE_ROUND_SIZE (128u << 10)    /* bytes of an average round from which stores get space without zeros */
+#define LOG_POOL_SIZE_DEFAULT (64U << 20)    /* bytes of memory for the indexes of sealed segments */
 #define LOG_STORES_OPEN_MAX 64u              /* stores and indexes that are kept open for reading */
 /* Descriptors that a log uses at most, besides two for each read under way: the stores above, the one that is written, and
  * the files and folders of one job of each kind. */
@@ -141,6 +142,10 @@ struct log_options {
 	/* Bytes of the disk to leave free: with less, no segment is prepared and none begun, and appends that need one
 	 * are refused with -ENOSPC. Reading and trimming go on: see space.h. */
 	uint64_t reserve_size;
+	/* Bytes of memory for the indexes of sealed segments; 0 means LOG_POOL_SIZE_DEFAULT. The directories of packs
+	 * (views.h) get half as much again, without limit in a log that is `bulk` or `read_only`. Beyond that, the
+	 * least recently used are evicted, and a read has to search their files. */
+	uint32_t pool_size;
 	/* For a log that is filled at once, such as a backup's: no segment is prepared, and no store filled with zeros before it is
 	 * written. That halves what is written; a sync takes longer, and a full disk is a failure. */
 	bool bulk;
@@ -361,6 +366,9 @@ enum log_read_kind {
 
 struct log_segment;
 struct log_index;
+struct runs;
+struct segment_search;
+struct pack_search;
 struct unpacked;
 
 /* One read. The caller zeroes it once, sets kind and what it asks for, and may use it again and again: the buffer in it
@@ -388,10 +396,15 @@ struct log_read {
 	uint32_t record_count;    /* the answer (RANGE, BLOCK): records there */
 	uint64_t record_stream;   /* the answer, if viewed: the position of the first record's first byte */
 	struct log_bytes record_attributes; /* the answer, if asked (STAT, RECORD, LOCATE): borrowed like data */
-	/* From log_read_begin on: if it reads a compressed block of the archive, the offset after that block; else 0. */
+	/* If it reads a compressed block of the archive, the offset after that block; else 0. Known from log_read_begin
+	 * on, unless the run has to search for the block. */
 	uint64_t compressed_end;
 
 	/* private */
+	struct segment_search *segment_search; /* the run has to find the segment, */
+	struct pack_search *pack_search;       /* or the pack */
+	struct runs *outline;                  /* of the segment, for a lazy read */
+	bool has_runs;                         /* the segment's index has runs */
 	struct log_pack_file *pack; /* with block: it reads from the archive */
 	const struct log_block *block;
 	struct unpacked *unpacked; /* that block, if it is compressed */
@@ -429,7 +442,8 @@ struct log_read {
 #define LOG_READ_SIZE_MAX (1u << 20)
 
 /* Finds out where to read; pins the segment. Only what is durable can be read: -ENOENT at or past it, -ESTALE below the
- * first kept. On an error there is nothing to end. */
+ * first kept. On an error there is nothing to end. If a viewed read has to search evicted files (pool_size), a missing
+ * record may instead be -EBADMSG from log_read_end, and one that has moved meanwhile is -ESTALE. */
 int log_read_begin(struct log *log, struct log_read *read);
 /* Reads and checks. !wait: never blocks, sets status to -EAGAIN where it would have to; run it again with wait on a
  * thread that may block. Any thread. Sets status: 0, -EBADMSG when a checksum fails (no byte is given), -EIO,

@@ -1,5 +1,6 @@
 #include "log/listing.h"
 #include "log/pages.h"
+#include "log/reading/pool.h"
 #include "log/segment/end.h"
 #include "log/segment/recover.h"
 #include "log/segment/settle.h"
@@ -308,6 +309,7 @@ static int open_segments(struct log *log, const struct log_tail *base, bool inst
 		                      log->path, (unsigned long long)base->entry + 1);
 	if (log->segment_count == 0)
 		log->tail = log->durable = *base;
+	struct pool_start pool = {0};
 	for (size_t i = 0; i < log->segment_count; i++) {
 		struct log_segment *segment = log->segments[i];
 		bool last = i + 1 == log->segment_count;
@@ -315,6 +317,8 @@ static int open_segments(struct log *log, const struct log_tail *base, bool inst
 		              : open_full(log, segment, &log->segments[i + 1]->base, err);
 		if (rc != 0)
 			return rc;
+		if (pool_admit(log, &pool, segment) != 0)
+			return failed(err, log->path, -ENOMEM);
 	}
 	return 0;
 }
@@ -454,6 +458,7 @@ int log_open(struct log **log, const struct log_options *options, struct clog_er
 	made->disk = options->disk;
 	made->segment_size = segment_size;
 	made->reserve_size = options->reserve_size;
+	made->pool_size = options->pool_size == 0 ? LOG_POOL_SIZE_DEFAULT : options->pool_size;
 	made->bulk = options->bulk;
 	made->read_only = options->read_only;
 	made->copied = options->copied;
@@ -483,6 +488,7 @@ void log_close(struct log *log)
 	for (size_t i = 0; i < log->segment_count; i++)
 		segment_destroy(log->segments[i], log->disk);
 	log_destroy_dropped(log->disk, log->dropped);
+	summaries_finish(&log->summaries);
 	archive_finish(&log->archive);
 	free(log->segments);
 	free(log->pending);

@@ -6,6 +6,7 @@
 #include "base/error/error.h"
 #include "log/archive/archive.h"
 #include "log/segment/segment.h"
+#include "log/segment/summary.h"
 #include "log/writing/reserve.h"
 
 struct settle;
@@ -20,10 +21,6 @@ struct settle;
 #define LOG_INSTALL "install" /* the files of a new beginning, until the log has it */
 #define LOG_INSTALL_STORE LOG_INSTALL LOG_SUFFIX_STORE
 #define LOG_INSTALL_INDEX LOG_INSTALL LOG_SUFFIX_INDEX
-
-/* Index memory of sealed segments that is kept for reading, beyond which, as beyond LOG_STORES_OPEN_MAX, the least recently
- * read are let go. */
-#define LOG_INDEX_MEMORY_MAX ((size_t)64 << 20)
 
 /* Headers of frames that were read lately, one in the place of its entry modulo their number: records of a large batch
  * are far from theirs. */
@@ -57,6 +54,7 @@ struct log {
 	char *path;
 	uint32_t segment_size;
 	uint64_t reserve_size;
+	uint32_t pool_size;
 	bool bulk;
 	bool read_only;
 	bool copied; /* as in log_options, until log_accept_end */
@@ -67,6 +65,7 @@ struct log {
 	size_t segment_count, segment_capacity;
 	size_t unsealed_count; /* of those before the last one */
 	struct log_segment *dropped; /* a list: gone, with files that a chore is to close */
+	struct summaries summaries;
 
 	uint64_t first_offset;      /* lowest that is shown; what is below it was trimmed */
 	uint64_t first_stream;      /* where it begins in the joined stream */
@@ -155,7 +154,5 @@ uint64_t log_durable_position(const struct log *log, const struct log_segment *s
 /* Whether a call failed because there is no room for what it does, on the disk or among the process's files: nothing is
  * broken, and it may be tried again. */
 bool log_lacks(int rc);
-/* Lets go what was read least recently, beyond the limits: of sealed segments the index and the store's handle. */
-void log_let_go(struct log *log);
 
 #endif

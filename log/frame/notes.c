@@ -189,7 +189,19 @@ int notes_read(struct notes_reader *reader, uint32_t i, uint32_t last, struct lo
 static uint32_t attributed_views(const struct log_segment *segment)
 {
 	const struct runs *runs = segment_runs(segment);
+	if (segment_is_evicted(segment))
+		return segment->sample.attributes > 0 ? RUNS_SAMPLED : 0;
 	return runs != NULL && runs->attributed ? runs->view_count : 0;
+}
+
+/* View k of a segment. In an evicted one, each sampled record counts as a view with its share of the bytes. */
+static struct view attributed_view(const struct log_segment *segment, size_t k)
+{
+	const struct runs_sample *sample = &segment->sample;
+	if (!segment_is_evicted(segment))
+		return segment_runs(segment)->views[k];
+	return (struct view){.span = {sample->logs[k], sample->offsets[k], sample->offsets[k] + 1},
+	                     .attributes = (uint32_t)((sample->attributes + k) / RUNS_SAMPLED)};
 }
 
 void log_attributes_stat(const struct log *log, uint64_t entry, uint64_t (*floor_cb)(const void *arg, uint32_t id),
@@ -203,10 +215,10 @@ void log_attributes_stat(const struct log *log, uint64_t entry, uint64_t (*floor
 	*stat = (struct log_attributes_stat){0};
 	for (size_t i = 0; i < count; i++) {
 		for (size_t k = i % step; k < attributed_views(log->segments[i]); k += step) {
-			const struct view *view = &segment_runs(log->segments[i])->views[k];
-			const uint64_t floor = floor_cb(arg, view->span.log), end = view->span.next_offset;
-			stat->bytes += step * view->attributes;
-			stat->alive_bytes += floor < end ? step * runs_attributes_of(view, end - floor) : 0;
+			const struct view view = attributed_view(log->segments[i], k);
+			const uint64_t floor = floor_cb(arg, view.span.log), end = view.span.next_offset;
+			stat->bytes += step * view.attributes;
+			stat->alive_bytes += floor < end ? step * runs_attributes_of(&view, end - floor) : 0;
 		}
 	}
 }

@@ -121,7 +121,7 @@ bool lazy_place(struct log_read *read, bool wait)
 	struct lazy lazy = {.index = {.record_count = (uint32_t)(end->next_offset - base->next_offset),
 	                              .frame_count = (uint32_t)(end->entry - base->entry),
 	                              .stream_size = (uint32_t)(end->stream_size - base->stream_size),
-	                              .runs = read->segment->outline,
+	                              .runs = read->outline,
 	                              .lazy = &lazy},
 	                    .read = read,
 	                    .wait = wait};
@@ -129,7 +129,7 @@ bool lazy_place(struct log_read *read, bool wait)
 	if (opens) {
 		char path[PATH_MAX];
 		segment_path(path, read->folder, base->entry + 1, LOG_SUFFIX_INDEX);
-		read->index_handle = index_open(read->disk, path, end, lazy.index.runs != NULL);
+		read->index_handle = index_open(read->disk, path, end, read->has_runs);
 	}
 	if (read->index_handle < 0)
 		return false;

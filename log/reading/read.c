@@ -1,5 +1,7 @@
 #include "log/reading/read.h"
 #include "base/search/search.h"
+#include "log/reading/evicted.h"
+#include "log/reading/pool.h"
 #include "log/reading/view.h"
 #include "log/scrub.h"
 #include "log/segment/recover.h"
@@ -110,6 +112,8 @@ static void enter(struct log *log, struct log_read *read, struct log_segment *se
 	read->cuts = log->cuts;
 	read->handle = segment->handle;
 	read->index = NULL;
+	read->outline = segment->outline;
+	read->has_runs = segment_has_runs(segment);
 	read->frame_position = 0;
 	read->header_known = false;
 	read->lazy = segment->lazy_credit > 0 && read->kind != LOG_READ_FRAMES;
@@ -125,6 +129,16 @@ static int begin_viewed(struct log *log, struct log_read *read)
 {
 	const struct archive_piece *piece = archive_find(&log->archive, read);
 	struct log_segment *segment = piece == NULL || piece->damaged ? view_segment(log, read) : NULL;
+	/* A segment without runs may only seem to have the record (view_segment), so evicted ones go first. */
+	if ((piece == NULL || piece->damaged) && (segment == NULL || !segment_has_runs(segment))) {
+		const int rc = evicted_begin(log, read);
+		if (rc == 0) {
+			enter(log, read, read->segment);
+			read->record = (struct log_record){0};
+		}
+		if (rc != -ENOENT)
+			return rc;
+	}
 	if (segment == NULL && piece != NULL)
 		archive_read_begin(log, read, piece);
 	if (segment == NULL)
@@ -217,43 +231,6 @@ int read_load_index(struct log_read *read)
 
 /* ---- The end ---- */
 
-/* Keeps only the outline of its runs. */
-static void drop_index(struct log_segment *segment)
-{
-	if (segment->index == NULL)
-		return;
-	runs_destroy(segment->outline);
-	segment->outline = segment->index->runs;
-	runs_outline(segment->outline);
-	segment->index->runs = NULL;
-	index_destroy(segment->index);
-	segment->index = NULL;
-	segment->lazy_credit = lazy_credit(segment);
-}
-
-void log_let_go(struct log *log)
-{
-	for (;;) {
-		size_t memory = 0;
-		uint32_t open = 0;
-		struct log_segment *oldest = NULL;
-		for (size_t i = 0; i + 1 < log->segment_count; i++) {
-			struct log_segment *segment = log->segments[i];
-			if (!segment->sealed || (segment->index == NULL && segment->handle < 0))
-				continue;
-			memory += segment->index != NULL ? index_memory(segment->index) : 0;
-			open += segment->handle >= 0;
-			open += segment->index_handle >= 0;
-			if (segment->pins == 0 && (oldest == NULL || segment->used < oldest->used))
-				oldest = segment;
-		}
-		if ((memory <= LOG_INDEX_MEMORY_MAX && open <= LOG_STORES_OPEN_MAX) || oldest == NULL)
-			return;
-		drop_index(oldest);
-		segment_close(oldest, log->disk);
-	}
-}
-
 /* Returns whether the run has opened it. */
 static bool keep_handle(struct log *log, int *kept, int handle)
 {
@@ -280,7 +257,7 @@ static void keep(struct log *log, struct log_read *read)
 	read->handle = -1;
 	read->index = NULL;
 	if (opened || loaded)
-		log_let_go(log);
+		pool_shrink(log);
 }
 
 /* The first pass over a map is slower than reading, for its page faults: it pays once several logs are read. A store that
@@ -301,13 +278,15 @@ static void map_if_due(struct log *log, struct log_segment *segment, uint32_t sc
 
 int log_read_end(struct log *log, struct log_read *read)
 {
-	struct log_segment *segment = read->segment;
 	if (read->kind == LOG_READ_STATE)
 		return read->status;
 	if (read->pack != NULL) {
 		archive_read_end(log, read);
 		return read->status;
 	}
+	if (read->segment_search != NULL)
+		evicted_end(log, read);
+	struct log_segment *segment = read->segment;
 	segment->unreadable = segment->unreadable || read->unreadable;
 	lazy_charge(read);
 	keep(log, read);

@@ -1,5 +1,5 @@
 /* log/reading/ serves reads: of entries and records (read.c, read_run.c), of one log among many (view.c, view_plan.c),
- * and without loading a whole index (lazy.c).
+ * without loading a whole index (lazy.c), and from files that the pool (pool.c) has evicted (evicted.c, probe.c).
  *
  * May use: frame/, segment/ and archive/; and writing/states.c, which also reads the states that it stores.
  *

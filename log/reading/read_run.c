@@ -2,6 +2,7 @@
 #include "log/archive/block.h"
 #include "log/frame/join.h"
 #include "log/pages.h"
+#include "log/reading/evicted.h"
 #include "log/reading/read.h"
 #include "log/reading/view.h"
 
@@ -30,7 +31,7 @@ static int find_place(struct log_read *read, bool wait)
 		return 0;
 	if (!wait)
 		return -EAGAIN;
-	int rc = read_load_index(read);
+	int rc = read->index != NULL ? 0 : read_load_index(read);
 	if (rc == 0 && read->viewed)
 		return view_plan(read, read->index);
 	if (rc == 0 && !read_is_indexed(read, read->index))
@@ -384,7 +385,9 @@ static int run_viewed(struct log_read *read, bool wait)
 {
 	if (read->pack != NULL)
 		return archive_read_run(read, wait);
-	int rc = read_open_store(read, wait);
+	int rc = read->segment_search != NULL ? evicted_run(read, wait) : 0;
+	if (rc == 0)
+		rc = read_open_store(read, wait);
 	if (rc == 0)
 		rc = find_place(read, wait);
 	return rc != 0 ? rc : read->extent_count == 0 ? -EBADMSG : view_run(read, wait);

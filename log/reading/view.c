@@ -3,6 +3,7 @@
 #include "log/archive/block.h"
 #include "log/frame/join.h"
 #include "log/frame/notes.h"
+#include "log/reading/evicted.h"
 #include "log/reading/read.h"
 #include "log/scrub.h"
 
@@ -29,6 +30,8 @@ int view_compare(const struct log_read *read, const struct log_span *span)
 static bool span_of(const struct log_segment *segment, uint32_t log, struct log_span *span)
 {
 	const struct runs *runs = segment_runs(segment);
+	if (segment_is_evicted(segment))
+		return false;
 	if (runs == NULL) {
 		*span = (struct log_span){0, segment->base.next_offset, segment->end.next_offset,
 		                          segment->base.stream_size, segment->end.stream_size};
@@ -43,14 +46,15 @@ static bool span_of(const struct log_segment *segment, uint32_t log, struct log_
 /* Whether segment i has no runs although a neighbour has. The cause may be damage that the log has not found yet. */
 static bool is_doubtful(const struct log *log, size_t i)
 {
-	return segment_runs(log->segments[i]) == NULL &&
-	       ((i > 0 && segment_runs(log->segments[i - 1]) != NULL) ||
-	        (i + 1 < log->segment_count && segment_runs(log->segments[i + 1]) != NULL));
+	return !segment_has_runs(log->segments[i]) &&
+	       ((i > 0 && segment_has_runs(log->segments[i - 1])) ||
+	        (i + 1 < log->segment_count && segment_has_runs(log->segments[i + 1])));
 }
 
 static struct log_segment *search(const struct log *log, const struct log_read *read)
 {
 	size_t low = 0, high = log->segment_count;
+	evicted_narrow(log, read, &low, &high);
 	while (low < high) {
 		struct log_span span;
 		size_t middle = low + (high - low) / 2, i = middle;
@@ -107,7 +111,8 @@ uint64_t log_readable_after(const struct log *log, uint32_t id, uint64_t offset)
 	struct log_span span = {.log = id, .offset = offset + 1, .next_offset = UINT64_MAX};
 	if (!log_archive_lacks(log, &span) || span.offset > offset + 1)
 		return offset + 1;
-	uint64_t lowest = span.next_offset;
+	const uint64_t evicted = evicted_first(log, id, offset + 1);
+	uint64_t lowest = evicted < span.next_offset ? evicted : span.next_offset;
 	for (size_t i = 0; i < log->segment_count; i++) {
 		if (!span_of(log->segments[i], id, &span) || span.next_offset <= offset + 1 || span.offset >= lowest)
 			continue;

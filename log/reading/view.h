@@ -25,7 +25,7 @@ static inline bool view_by_position(const struct log_read *read)
 
 /* Negative if the read's offset or position lies before the span, 0 if within it, positive if after it. */
 int view_compare(const struct log_read *read, const struct log_span *span);
-/* The segment that holds the read's offset or position, or NULL. */
+/* The segment that holds the read's offset or position, or NULL. It passes over evicted ones (evicted.h). */
 struct log_segment *view_segment(const struct log *log, const struct log_read *read);
 /* Fills in read->extents with the parts of the store to read. -EBADMSG if the first record is lost, -ENOENT if it is
  * not durable yet, -ENOMEM. */

@@ -1,5 +1,6 @@
 /* Mending, on the owner's thread: what comes is checked as far as memory tells; what it changes is taken in. mend_run.c
  * does the rest. */
+#include "log/reading/pool.h"
 #include "log/repair/scrub_job.h"
 #include "log/segment/end.h"
 #include "log/segment/tail.h"
@@ -295,7 +296,7 @@ int mend_take(struct log *log, struct log_job *job)
 		segment->has_state = job->footer.state_size > 0;
 	segment->unreadable = job->unreadable;
 	segment->mends++;
-	log_let_go(log);
+	pool_shrink(log);
 	return 0;
 }
 

@@ -199,5 +199,5 @@ bool index_is_lost(const struct log_index *index, uint32_t record)
 size_t index_memory(const struct log_index *index)
 {
 	return sizeof *index + index->record_capacity * sizeof *index->records +
-	       index->frame_capacity * sizeof *index->frames + (index->runs == NULL ? 0 : index->runs->run_memory);
+	       index->frame_capacity * sizeof *index->frames + runs_memory(index->runs);
 }

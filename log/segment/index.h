@@ -101,6 +101,8 @@ int index_skim_footer(struct index_footer *footer, struct log_disk *disk, const 
 void index_footer_finish(struct index_footer *footer);
 /* Reads the index itself, checked as a whole. Errors as above. */
 int index_load(struct log_index **index, struct log_disk *disk, const char *path);
+/* Reads only the outline, of a segment that has runs and ends at `end`. Errors as those of index_open. */
+int index_load_outline(struct runs **outline, struct log_disk *disk, const char *path, const struct log_tail *end);
 /* Opens the file for a lazy index. Returns the handle. Errors as above, also -EBADMSG when it is not as described. */
 int index_open(struct log_disk *disk, const char *path, const struct log_tail *end, bool has_runs);
 

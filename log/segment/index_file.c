@@ -182,17 +182,22 @@ static int open_file(struct log_disk *disk, const char *path, struct trailer *tr
 	return handle;
 }
 
-int index_open(struct log_disk *disk, const char *path, const struct log_tail *end, bool has_runs)
+static int open_described(struct log_disk *disk, const char *path, const struct log_tail *end, bool has_runs,
+                          struct trailer *trailer)
 {
-	struct trailer trailer;
-	int handle = open_file(disk, path, &trailer);
+	int handle = open_file(disk, path, trailer);
 	if (handle < 0)
 		return handle;
-	if (!tail_same(&trailer.end, end) || trailer.extended != has_runs) {
+	if (!tail_same(&trailer->end, end) || trailer->extended != has_runs) {
 		disk->close(disk, handle);
 		return -EBADMSG;
 	}
 	return handle;
+}
+
+int index_open(struct log_disk *disk, const char *path, const struct log_tail *end, bool has_runs)
+{
+	return open_described(disk, path, end, has_runs, &(struct trailer){0});
 }
 
 static int decode_footer(const unsigned char *from, const struct trailer *trailer, struct index_footer *footer)
@@ -226,6 +231,22 @@ static int load_outline(struct runs **outline, struct log_disk *disk, int handle
 	if (rc == 0)
 		rc = runs_decode_outline(outline, bytes, trailer->views, trailer->attributed);
 	free(bytes);
+	return rc;
+}
+
+int index_load_outline(struct runs **outline, struct log_disk *disk, const char *path, const struct log_tail *end)
+{
+	struct trailer trailer;
+	struct runs *loaded = NULL;
+	const int handle = open_described(disk, path, end, true, &trailer);
+	if (handle < 0)
+		return handle;
+	const int rc = load_outline(&loaded, disk, handle, &trailer);
+	disk->close(disk, handle);
+	if (rc == 0)
+		*outline = loaded;
+	else
+		runs_destroy(loaded);
 	return rc;
 }
 

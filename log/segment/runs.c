@@ -18,7 +18,15 @@ void runs_outline(struct runs *runs)
 		runs->views[i].runs = NULL;
 		runs->views[i].first = first;
 		first += runs->views[i].count;
+		runs->run_memory = 0;
 	}
+}
+
+size_t runs_memory(const struct runs *runs)
+{
+	if (runs == NULL)
+		return 0;
+	return sizeof *runs + runs->slot_count * (sizeof *runs->slots + sizeof *runs->views / 2) + runs->run_memory;
 }
 
 void runs_destroy(struct runs *runs)
@@ -56,6 +64,26 @@ uint32_t runs_attributes_of(const struct view *view, uint64_t count)
 {
 	const uint64_t all = view->span.next_offset - view->span.offset;
 	return count < all ? (uint32_t)(view->attributes * count / all) : view->attributes;
+}
+
+void runs_sample(const struct runs *runs, uint64_t seed, struct runs_sample *sample)
+{
+	sample->attributes = 0;
+	for (uint32_t i = 0; i < runs->view_count; i++)
+		sample->attributes += runs->views[i].attributes;
+	if (sample->attributes == 0)
+		return;
+	const uint64_t phase = (uint32_t)(seed * 0x9e3779b9U) % sample->attributes;
+	const struct view *view = runs->views;
+	uint64_t before = 0; /* bytes in the views before `view` */
+	for (uint32_t k = 0; k < RUNS_SAMPLED; k++) {
+		const uint64_t byte = (k * sample->attributes + phase) / RUNS_SAMPLED;
+		for (; before + view->attributes <= byte; view++)
+			before += view->attributes;
+		const uint64_t records = view->span.next_offset - view->span.offset;
+		sample->logs[k] = view->span.log;
+		sample->offsets[k] = view->span.offset + (byte - before) * records / view->attributes;
+	}
 }
 
 static int reserve_views(struct runs *runs, uint32_t count)

@@ -27,8 +27,8 @@ struct view {
 	};
 };
 
-/* The views of all logs in a segment. An *outline* is this struct without the views' runs: it stays in memory when the
- * rest of the index is unloaded. */
+/* The views of all logs in a segment. An *outline* is this struct without the views' runs: it stays in memory longer than
+ * the rest of the index (reading/pool.h). */
 struct runs {
 	struct view *views;
 	uint32_t view_count;
@@ -36,6 +36,16 @@ struct runs {
 	uint32_t slot_count;
 	size_t run_memory; /* bytes allocated for the views' runs */
 	bool attributed;   /* some view has had attributes */
+};
+
+#define RUNS_SAMPLED 16U
+
+/* Stands in for an outline in estimates of how many bytes of attributes are trimmed. */
+struct runs_sample {
+	uint64_t attributes; /* bytes in all views */
+	/* Records at equal distances within those bytes; not set if there are no bytes. */
+	uint64_t offsets[RUNS_SAMPLED];
+	uint32_t logs[RUNS_SAMPLED];
 };
 
 /* Bytes of one view's row in the index file. */
@@ -46,7 +56,11 @@ static inline size_t runs_view_size(bool attributed)
 
 /* Estimates the bytes of attributes in `count` of a view's records, assuming that all records have equally many. */
 uint32_t runs_attributes_of(const struct view *view, uint64_t count);
+/* Takes a sample. Different seeds choose different records. */
+void runs_sample(const struct runs *runs, uint64_t seed, struct runs_sample *sample);
 
+/* Bytes that the views and their runs take in memory. NULL is allowed. */
+size_t runs_memory(const struct runs *runs);
 /* Frees the views and their runs. NULL is allowed. */
 void runs_destroy(struct runs *runs);
 /* Frees the views' runs, but keeps the views. NULL is allowed. */

@@ -1,5 +1,5 @@
 /* log/segment/ has the files of one segment: its data (store.c, read through window.c), its index (index.c,
- * index_file.c, runs.c), scanning it at a start (recover.c, settle.c), and the log's end (tail.c, end.c,
+ * index_file.c, runs.c, summary.c), scanning it at a start (recover.c, settle.c), and the log's end (tail.c, end.c,
  * near.c).
  *
  * May use: frame/; reading/lazy.c, which stands in for an index; and reading/read.c and writing/states.c, to check
@@ -16,6 +16,7 @@
 #include "log/segment/store.h"
 
 struct log_segment {
+	uint64_t number;         /* one more than that of the segment before it; only in memory */
 	struct log_tail base;    /* the log's end before it */
 	struct log_tail end;     /* and after its last frame; of the last segment, appended frames included */
 	struct log_tail before;  /* the base of the segment before it, */
@@ -30,6 +31,8 @@ struct log_segment {
 	bool unreadable;         /* the disk has failed to read it: its damage and its index may be wrong */
 	struct log_index *index; /* NULL when sealed and not in memory */
 	struct runs *outline;    /* of the index's runs, while that is not in memory */
+	bool evicted;            /* so is the outline: see segment_is_evicted */
+	struct runs_sample sample; /* of the evicted outline */
 	uint32_t lazy_credit;    /* left, until a read loads the index */
 	int index_handle;        /* for lazy reads; -1 when not open */
 	int handle;              /* of the store; -1 when not open */
@@ -49,10 +52,22 @@ struct log_segment {
 	uint64_t used;  /* when it was last read, in reads of the log */
 };
 
-/* Its runs or their outline; NULL when it has none. */
+/* Whether it has runs, but only a summary (summary.h) of them is in memory. */
+static inline bool segment_is_evicted(const struct log_segment *segment)
+{
+	return segment->evicted && segment->index == NULL;
+}
+
+/* Its runs or their outline; NULL when it has none, or is evicted. */
 static inline const struct runs *segment_runs(const struct log_segment *segment)
 {
 	return segment->index != NULL ? segment->index->runs : segment->outline;
+}
+
+/* Whether its index has runs, in memory or not. */
+static inline bool segment_has_runs(const struct log_segment *segment)
+{
+	return segment_is_evicted(segment) || segment_runs(segment) != NULL;
 }
 
 /* Creates one that follows base; nothing touches the disk. NULL without memory. */

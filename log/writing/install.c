@@ -197,6 +197,7 @@ static void forget_all(struct log *log)
 		log_frame_unref(log->pending[log->pending_first].frame);
 	while (log->segment_count > 0)
 		log_drop_segment(log, log->segments[--log->segment_count]);
+	summaries_finish(&log->summaries);
 	log->unsealed_count = 0;
 	log->term_count = log->configuration_count = log->damage_count = 0;
 	memset(log->headers, 0, sizeof log->headers);

@@ -1,6 +1,8 @@
 /* Jobs on the owner's thread: taking them out of the log and their results in. */
 #include "log/writing/job.h"
 
+#include "log/reading/pool.h"
+
 #include <assert.h>
 #include <errno.h>
 #include <stdlib.h>
@@ -364,7 +366,7 @@ static void end_seal(struct log *log, struct log_job *job)
 	segment->state = NULL;
 	segment->sealed = true;
 	log->unsealed_count--;
-	log_let_go(log);
+	pool_shrink(log);
 }
 
 static void end_chore(struct log *log, struct log_job *job)

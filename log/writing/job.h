@@ -2,7 +2,7 @@
  * log's beginning (trim.c, base.c), its end (truncate.c) or all of it (install.c), storing the user's state (states.c),
  * and the reserve for a full disk (reserve.c, reserve_disk.c).
  *
- * May use: frame/, segment/ and reading/read.c; and archive/ and repair/, whose jobs it runs.
+ * May use: frame/, segment/, reading/read.c and reading/pool.c; and archive/ and repair/, whose jobs it runs.
  *
  * The work of a log that blocks. A job holds all that it needs: while it runs it looks at nothing of the log's but
  * what cannot change. */

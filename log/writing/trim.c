@@ -132,6 +132,7 @@ int job_plan_trim(struct log *log, struct log_job **job)
 		made->stale_index = log->stale_index;
 		first->pins++;
 		memmove(log->segments, log->segments + 1, --log->segment_count * sizeof *log->segments);
+		summaries_trim(&log->summaries, log->segments[0]->number);
 	}
 	*job = made;
 	return 0;

@@ -9,7 +9,7 @@ test_log_dep = declare_dependency(link_with: test_log_lib, dependencies: [test_d
 foreach place : ['append', 'cell', 'crash', 'crc', 'repair/damage', 'repair/end', 'disk', 'failed_sync', 'fault', 'repair/flip', 'frame', 'full', 'frame_session', 'install',
                 'install_crash', 'jobs', 'join', 'near', 'repair/mend', 'repair/mend_crash', 'open', 'repair/open_damage', 'query', 'random', 'range',
                 'read', 'repair/read_damage', 'read_wait', 'reserve', 'repair/salvage', 'repair/scrub', 'state', 'stream', 'trim', 'trim_fault',
-                'truncate', 'truncate_crash', 'truncate_fault', 'repair/verify', 'repair/verify_fault', 'archive', 'compress', 'gather', 'headroom', 'lazy', 'views', 'repair/views_damage']
+                'truncate', 'truncate_crash', 'truncate_fault', 'repair/verify', 'repair/verify_fault', 'archive', 'compress', 'evicted', 'gather', 'headroom', 'lazy', 'views', 'repair/views_damage']
   name = paths.name(place)
   test('log_' + name, executable('log_' + name + '_test', place + '_test.c', dependencies: test_log_dep),
     suite: ['log'] + (name in ['crash', 'flip', 'install_crash', 'lazy'] ? ['exhaustive', 'slow'] : []) +

@@ -13,6 +13,8 @@ static void random_steps_keep_every_log_as_the_model_says(void **state)
 	for (unsigned round = 0; round < (dice_soak() ? 200 : 60); round++) {
 		struct many *many = many_create(seed + round, round % 2 == 0 ? "pppfpp" : "");
 		many->size_max = round % 10 == 9 ? 20000 : 4u << round % 10;
+		/* From the next opening on, two rounds of three evict nearly all files, or some. */
+		many->pool_size = round % 3 == 0 ? 0 : round % 3 == 1 ? 1 : 6000;
 		for (unsigned i = 0; i < 300; i++) {
 			assert_int_equal(many_step(many, steps[dice_below(&many->dice, sizeof steps - 1)]), 0);
 			memory_disk_set_resident(many->memory, dice_below(&many->dice, 2000), 200);
