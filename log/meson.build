@@ -3,7 +3,8 @@ zstd_dep = dependency('libzstd')
 
 log_lib = static_library('log',
   'cell.c', 'crc.c', 'disk.c', 'file.c', 'listing.c', 'log.c', 'open.c', 'pages.c',
-  'archive/archive.c', 'archive/archive_file.c', 'archive/block.c', 'archive/pack.c', 'archive/unpacked.c',
+  'archive/archive.c', 'archive/archive_file.c', 'archive/block.c', 'archive/evict.c', 'archive/pack.c',
+  'archive/search.c', 'archive/unpacked.c',
   'frame/frame.c', 'frame/frame_code.c', 'frame/join.c', 'frame/notes.c', 'frame/salvage.c',
   'reading/evicted.c', 'reading/lazy.c', 'reading/pool.c', 'reading/probe.c',
   'reading/read.c', 'reading/read_run.c', 'reading/view.c', 'reading/view_plan.c',

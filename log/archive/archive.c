@@ -1,6 +1,7 @@
 #include "log/archive/archive.h"
 
 #include "base/search/search.h"
+#include "log/archive/evict.h"
 #include "log/reading/view.h"
 
 #include <errno.h>
@@ -25,26 +26,34 @@ static uint64_t weight(const struct archive_piece *piece)
 
 static void count_in(const struct archive_piece *piece)
 {
+	if (piece->file == NULL)
+		return;
 	piece->file->alive += weight(piece);
 	piece->file->damaged += piece->damaged;
 }
 
 static void count_out(struct archive *archive, const struct archive_piece *piece)
 {
+	if (piece->file == NULL)
+		return;
 	piece->file->alive -= weight(piece);
 	piece->file->damaged -= piece->damaged;
 	archive->sweep = archive->sweep || piece->file->alive == 0;
 }
 
-/* The index in archive->logs of the first log whose id is at least `id`. */
-static size_t place_of(const struct archive *archive, uint32_t id)
+size_t archive_file_place(const struct archive *archive, uint64_t number)
+{
+	return SEARCH_FIRST(i, 0, archive->file_count, archive->files[i]->number >= number);
+}
+
+size_t archive_log_place(const struct archive *archive, uint32_t id)
 {
 	return SEARCH_FIRST(i, 0, archive->log_count, archive->logs[i].id >= id);
 }
 
 static struct archive_log *log_of(const struct archive *archive, uint32_t id)
 {
-	const size_t i = place_of(archive, id);
+	const size_t i = archive_log_place(archive, id);
 	return i < archive->log_count && archive->logs[i].id == id ? &archive->logs[i] : NULL;
 }
 
@@ -56,34 +65,43 @@ static size_t piece_after(const struct archive_log *log, uint64_t asked, bool by
 	return SEARCH_FIRST(i, 0, log->count, log->pieces[i].span.next_offset > asked);
 }
 
-/* Replaces the records in `span` with `piece`, or just removes them if it is NULL. The caller has allocated space for
- * the pieces that this adds. */
+/* Replaces the records in `span` with `count` pieces, which may be 0. The caller has allocated space for the pieces
+ * that this adds. */
 static void replace(struct archive *archive, struct archive_log *log, const struct log_span *span,
-                    const struct archive_piece *piece)
+                    const struct archive_piece *pieces, size_t count)
 {
-	struct archive_piece fresh[3];
-	size_t first = piece_after(log, span->offset, false), end = first, count = 0;
+	struct archive_piece before = {0}, after = {0};
+	size_t first = piece_after(log, span->offset, false), end = first;
 	while (end < log->count && log->pieces[end].span.offset < span->next_offset)
 		end++;
-	if (first < end && log->pieces[first].span.offset < span->offset) {
-		fresh[count] = log->pieces[first];
-		fresh[count].span.next_offset = span->offset;
-		fresh[count++].span.next_position = span->position;
+	const bool has_before = first < end && log->pieces[first].span.offset < span->offset;
+	const bool has_after = first < end && log->pieces[end - 1].span.next_offset > span->next_offset;
+	if (has_before) {
+		before = log->pieces[first];
+		before.span.next_offset = span->offset;
+		before.span.next_position = span->position;
 	}
-	if (piece != NULL)
-		fresh[count++] = *piece;
-	if (first < end && log->pieces[end - 1].span.next_offset > span->next_offset) {
-		fresh[count] = log->pieces[end - 1];
-		fresh[count].span.offset = span->next_offset;
-		fresh[count++].span.position = span->next_position;
+	if (has_after) {
+		after = log->pieces[end - 1];
+		after.span.offset = span->next_offset;
+		after.span.position = span->next_position;
 	}
+	count_in(&before);
+	count_in(&after);
 	for (size_t i = 0; i < count; i++)
-		count_in(&fresh[i]);
+		count_in(&pieces[i]);
 	for (size_t i = first; i < end; i++)
 		count_out(archive, &log->pieces[i]);
-	memmove(log->pieces + first + count, log->pieces + end, (log->count - end) * sizeof *fresh);
-	memcpy(log->pieces + first, fresh, count * sizeof *fresh);
-	log->count = log->count - (end - first) + count;
+	const size_t added = has_before + count + has_after;
+	struct archive_piece *to = log->pieces + first;
+	memmove(to + added, log->pieces + end, (log->count - end) * sizeof *to);
+	if (has_before)
+		*to++ = before;
+	for (size_t i = 0; i < count; i++)
+		*to++ = pieces[i];
+	if (has_after)
+		*to = after;
+	log->count = log->count - (end - first) + added;
 }
 
 static void drop_if_empty(struct archive *archive, struct archive_log *log)
@@ -94,29 +112,54 @@ static void drop_if_empty(struct archive *archive, struct archive_log *log)
 	memmove(log, log + 1, (size_t)(archive->logs + --archive->log_count - log) * sizeof *log);
 }
 
-static int add_piece(struct archive *archive, const struct archive_piece *piece)
+int archive_put(struct archive *archive, const struct archive_piece *pieces, size_t count)
 {
+	struct log_span span = pieces[0].span;
+	span.next_offset = pieces[count - 1].span.next_offset;
+	span.next_position = pieces[count - 1].span.next_position;
 	if (log_reserve((void **)&archive->logs, &archive->log_capacity, archive->log_count, sizeof *archive->logs) !=
 	    0)
 		return -ENOMEM;
-	const size_t i = place_of(archive, piece->span.log);
+	const size_t i = archive_log_place(archive, span.log);
 	struct archive_log *log = &archive->logs[i];
-	if (i == archive->log_count || log->id != piece->span.log) {
+	if (i == archive->log_count || log->id != span.log) {
 		memmove(log + 1, log, (archive->log_count++ - i) * sizeof *log);
-		*log = (struct archive_log){.id = piece->span.log};
+		*log = (struct archive_log){.id = span.log};
 	}
-	if (log->count + 2 > log->capacity) {
-		const size_t capacity = log->count * 3 / 2 + 2;
-		struct archive_piece *pieces = realloc(log->pieces, capacity * sizeof *pieces);
-		if (pieces == NULL) {
+	if (log->count + count + 1 > log->capacity) {
+		const size_t capacity = log->count * 3 / 2 + count + 1;
+		struct archive_piece *grown = realloc(log->pieces, capacity * sizeof *grown);
+		if (grown == NULL) {
 			drop_if_empty(archive, log);
 			return -ENOMEM;
 		}
-		log->pieces = pieces;
+		log->pieces = grown;
 		log->capacity = capacity;
 	}
-	replace(archive, log, &piece->span, piece);
+	replace(archive, log, &span, pieces, count);
 	return 0;
+}
+
+struct archive_piece archive_piece_of(struct log_pack_file *file, uint32_t block)
+{
+	const struct log_block *row = &file->directory.blocks[block];
+	return (struct archive_piece){.span = {row->log, row->offset, row->offset + row->count, row->position,
+	                                       row->position + row->stream_size},
+	                              .file = file,
+	                              .base = file->directory.base,
+	                              .block = block};
+}
+
+/* Adds a piece of a new pack. */
+static int add_piece(struct archive *archive, const struct archive_piece *piece)
+{
+	size_t count = 0;
+	const struct archive_piece *old = archive_pieces_from(archive, piece->span.log, piece->span.offset, &count);
+	for (; count > 0 && old->span.offset < piece->span.next_offset; old++, count--) {
+		piece->file->replaces = piece->file->replaces || old->file == NULL || old->file->replaces;
+		evict_want_all(archive, old);
+	}
+	return archive_put(archive, piece, 1);
 }
 
 /* Adds a piece of a provisional pack. That pack may still be deleted, so it must not replace intact records of a pack
@@ -130,9 +173,9 @@ static int add_provisional(struct archive *archive, struct archive_piece rest)
 			return add_piece(archive, &rest);
 		const struct archive_piece old = log->pieces[i];
 		offset = old.span.next_offset;
-		if (old.damaged && old.file->unreadable && old.file->kept_until < rest.file->directory.base)
-			old.file->kept_until = rest.file->directory.base;
-		if (old.damaged || old.file->directory.base >= rest.file->directory.base)
+		if (old.damaged && old.file != NULL && old.file->unreadable && old.file->kept_until < rest.base)
+			old.file->kept_until = rest.base;
+		if (old.damaged || old.base >= rest.base)
 			continue;
 		struct archive_piece before = rest;
 		before.span.next_offset = old.span.offset;
@@ -156,12 +199,9 @@ int archive_add(struct archive *archive, uint64_t number, struct pack_directory 
 	directory->blocks = NULL;
 	archive->files[archive->file_count++] = file;
 	archive->sweep = true;
+	evict_admit(archive, file);
 	for (uint32_t i = 0; rc == 0 && i < file->directory.count; i++) {
-		const struct log_block *block = &file->directory.blocks[i];
-		const struct archive_piece piece = {.span = {block->log, block->offset, block->offset + block->count,
-		                                             block->position, block->position + block->stream_size},
-		                                    .file = file,
-		                                    .block = i};
+		const struct archive_piece piece = archive_piece_of(file, i);
 		rc = provisional ? add_provisional(archive, piece) : add_piece(archive, &piece);
 	}
 	return rc;
@@ -187,7 +227,11 @@ void log_archive_trim(struct log *log, uint32_t id, uint64_t offset, uint64_t po
 	struct archive_log *found = log_of(&log->archive, id);
 	if (found == NULL || found->pieces[0].span.offset >= offset)
 		return;
-	replace(&log->archive, found, &(struct log_span){.next_offset = offset, .next_position = position}, NULL);
+	for (size_t i = 0; i < found->count && found->pieces[i].span.next_offset <= offset; i++)
+		evict_want_all(&log->archive, &found->pieces[i]);
+	replace(&log->archive, found, &(struct log_span){.next_offset = offset, .next_position = position}, NULL, 0);
+	if (found->count > 0)
+		evict_follow_trim(&log->archive, found, 0);
 	drop_if_empty(&log->archive, found);
 	if (log->archive.sweep)
 		log->chore_failed = false;
@@ -215,13 +259,19 @@ void log_archive_abandon(struct log *log)
 		struct archive_log *each = &archive->logs[i];
 		size_t kept = 0;
 		for (size_t k = 0; k < each->count; k++) {
-			if (each->pieces[k].file->directory.base > base.entry)
+			if (each->pieces[k].base > base.entry)
 				count_out(archive, &each->pieces[k]);
 			else
 				each->pieces[kept++] = each->pieces[k];
 		}
 		each->count = kept;
 		drop_if_empty(archive, each);
+	}
+	for (size_t i = 0; i < archive->file_count; i++) {
+		if (archive->files[i]->directory.base > base.entry) {
+			archive->files[i]->alive = 0;
+			archive->sweep = true;
+		}
 	}
 }
 
@@ -247,7 +297,7 @@ struct archive_piece *archive_pieces_from(const struct archive *archive, uint32_
 
 bool log_archive_first(const struct log *log, uint32_t id, struct log_span *span)
 {
-	const size_t place = place_of(&log->archive, id);
+	const size_t place = archive_log_place(&log->archive, id);
 	if (place == log->archive.log_count)
 		return false;
 	const struct archive_log *found = &log->archive.logs[place];
@@ -327,6 +377,11 @@ static int by_size(const void *left, const void *right)
 	return order(a->directory.plain_size, b->directory.plain_size, a, b);
 }
 
+static int by_number(const void *left, const void *right)
+{
+	return order(0, 0, *(struct log_pack_file *const *)left, *(struct log_pack_file *const *)right);
+}
+
 /* Marks the packs to merge, and returns whether a merge is due. It waits until the whole archive is sparse, because by
  * then most packs have no live records left, and the sparsest have little to copy. A full disk cannot wait. */
 static bool choose(struct archive *archive, size_t pack_size, bool full)
@@ -346,19 +401,38 @@ static bool choose(struct archive *archive, size_t pack_size, bool full)
 	const bool sparse = eager || is_sparse(capacity, alive + pack_size);
 	if (!sparse && small < SMALL_MAX)
 		return false;
-	qsort(archive->files, archive->file_count, sizeof *archive->files, sparse ? by_density : by_size);
+	/* Evicted pieces join, and are quickly searched, if their packs are in order. So those merge oldest first. */
+	const bool in_order = archive->evicts && !eager;
+	if (!in_order)
+		qsort(archive->files, archive->file_count, sizeof *archive->files, sparse ? by_density : by_size);
 	for (size_t i = 0; i < archive->file_count && chosen < SMALL_SHARE; i++) {
 		struct log_pack_file *file = archive->files[i];
-		if (!is_candidate(file))
+		const bool gains = eager ? capacity_of(file) > file->alive : is_sparse(capacity_of(file), file->alive);
+		if (!is_candidate(file) ||
+		    (in_order && !(sparse ? gains : capacity_of(file) < pack_size / SMALL_SHARE)))
 			continue;
 		chosen_size += file->alive;
-		const bool gains = eager ? capacity_of(file) > file->alive : is_sparse(capacity_of(file), file->alive);
 		if ((chosen > 0 && chosen_size > pack_size) || (sparse && !gains))
 			break;
 		file->chosen = true;
 		chosen++;
 	}
+	if (!in_order)
+		qsort(archive->files, archive->file_count, sizeof *archive->files, by_number);
 	return true;
+}
+
+/* Whether all chosen packs are loaded. If not, chores will load them. */
+static bool load_chosen(struct archive *archive)
+{
+	bool loaded = true;
+	for (size_t i = 0; i < archive->file_count; i++) {
+		if (archive->files[i]->chosen && archive->files[i]->state != PACK_LOADED) {
+			evict_want(archive, archive->files[i]);
+			loaded = false;
+		}
+	}
+	return loaded;
 }
 
 int log_archive_sparse(struct log *log, size_t pack_size, struct log_span **spans)
@@ -368,12 +442,12 @@ int log_archive_sparse(struct log *log, size_t pack_size, struct log_span **span
 	*spans = NULL;
 	/* A merge would make provisional records permanent. */
 	if (log_archive_provisional(log) != 0 ||
-	    !choose(archive, pack_size, log_room(log, LOG_SEGMENT_SIZE_MAX) == -ENOSPC))
+	    !choose(archive, pack_size, log_room(log, LOG_SEGMENT_SIZE_MAX) == -ENOSPC) || !load_chosen(archive))
 		return 0;
 	for (size_t i = 0; i < archive->log_count; i++) {
 		for (size_t k = 0; k < archive->logs[i].count; k++) {
 			const struct archive_piece *piece = &archive->logs[i].pieces[k];
-			if (!piece->file->chosen)
+			if (piece->file == NULL || !piece->file->chosen)
 				continue;
 			if (log_reserve((void **)spans, &capacity, count, sizeof **spans) != 0)
 				return -ENOMEM;

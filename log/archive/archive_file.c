@@ -1,5 +1,7 @@
 /* Opens, writes, reads and deletes the archive's pack files. */
 #include "log/archive/block.h"
+#include "log/archive/evict.h"
+#include "log/archive/search.h"
 #include "log/crc.h"
 #include "log/listing.h"
 #include "log/reading/read.h"
@@ -10,6 +12,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
+#include <string.h>
 
 /* ---- Opening ---- */
 
@@ -36,6 +39,7 @@ static int open_pack(struct log *log, uint64_t number, const char *path)
 	else if (rc == 0 && !log->read_only)
 		rc = remove_pack(log->disk, log->path, path);
 	free(directory.blocks);
+	evict_shrink(log);
 	return rc;
 }
 
@@ -113,6 +117,7 @@ void job_end_archive(struct log *log, struct log_job *job)
 	log->chore = NULL;
 	if (job->error.code == 0 && archive_add(&log->archive, job->pack, &job->directory, provisional) != 0)
 		clog_error_set(&job->error, -ENOMEM, "%s: out of memory while loading an archive file", log->path);
+	evict_shrink(log);
 }
 
 /* ---- Deleting ---- */
@@ -135,9 +140,10 @@ int job_plan_sweep(struct log *log, struct log_job **job)
 		if (*job == NULL)
 			return -ENOMEM;
 		(*job)->pack = file->number;
-		archive->files[i] = archive->files[--archive->file_count];
-		free(file->directory.blocks);
-		free(file);
+		archive->file_count--;
+		memmove(archive->files + i, archive->files + i + 1, (archive->file_count - i) * sizeof *archive->files);
+		archive->swept++;
+		evict_destroy(archive, file);
 		return 0;
 	}
 	archive->sweep = waits;
@@ -155,22 +161,30 @@ int job_run_sweep(struct log_job *job)
 
 /* ---- Reading ---- */
 
-void archive_read_begin(struct log *log, struct log_read *read, const struct archive_piece *piece)
+/* Decides how to read the block. One that is marked as damaged is not returned as stored: only decompressing it proves
+ * it intact again. */
+static void plan_block(struct log_read *read, bool damaged)
 {
+	read->as_stored = read->kind == LOG_READ_BLOCK && !damaged && read->block->offset >= read->begin_offset &&
+	                  read->block->offset + read->block->count <= read->end_offset;
+	if (read->block->codec != PACK_PLAIN && !read->as_stored)
+		read->compressed_end = read->block->offset + read->block->count;
+}
+
+int archive_read_begin(struct log *log, struct log_read *read, const struct archive_piece *piece)
+{
+	read->record = (struct log_record){0};
+	if (piece->file == NULL)
+		return search_begin(&log->archive, read, piece);
 	read->pack = piece->file;
 	read->block = &piece->file->directory.blocks[piece->block];
-	read->record = (struct log_record){0};
 	read->pack->pins++;
-	/* A block marked as damaged is not returned as stored: only decompressing it proves it intact again. */
-	read->as_stored = read->kind == LOG_READ_BLOCK && !piece->damaged &&
-	                  read->block->offset >= read->begin_offset &&
-	                  read->block->offset + read->block->count <= read->end_offset;
-	if (read->block->codec == PACK_PLAIN || read->as_stored)
-		return;
-	read->compressed_end = read->block->offset + read->block->count;
+	read->pack->used = ++log->archive.uses;
+	plan_block(read, piece->damaged);
 	/* A block marked as damaged bypasses the cache: only a read from the disk can show that it is intact again. */
-	if (!piece->damaged)
+	if (read->compressed_end != 0 && !piece->damaged)
 		read->unpacked = unpacked_find(&log->archive.unpacked, read->pack->number, read->block->place);
+	return 0;
 }
 
 static int unpack(struct log_read *read, const unsigned char *stored)
@@ -188,6 +202,12 @@ static int load_block(struct log_read *read, const unsigned char **bytes)
 {
 	char path[PATH_MAX];
 	struct window window;
+	if (read->pack_search != NULL) {
+		const int found = search_run(read);
+		if (found != 0)
+			return found;
+		plan_block(read, false);
+	}
 	segment_path(path, read->folder, read->pack->number, LOG_SUFFIX_PACK);
 	read->limit = read->pack->directory.size;
 	read->handle = read->disk->open(read->disk, path, O_RDONLY);
@@ -272,12 +292,15 @@ int archive_read_run(struct log_read *read, bool wait)
 void archive_read_end(struct log *log, struct log_read *read)
 {
 	struct archive *archive = &log->archive;
+	const bool searched = read->pack_search != NULL;
+	if (searched)
+		search_end(log, read);
 	struct log_pack_file *file = read->pack;
 	const bool damaged = read->status == -EBADMSG || read->status == -EIO;
 	const bool loaded = read->status == 0 && (read->unpacked == NULL || !read->unpacked->shared);
 	/* A read from the disk checks its whole block, so a successful one clears the piece's damage. */
 	struct archive_piece *piece = damaged || loaded ? archive_find(archive, read) : NULL;
-	if (piece != NULL && piece->file == file) {
+	if (piece != NULL && file != NULL && piece->file == file) {
 		if (damaged && !piece->damaged)
 			log->scrubbed.suspect_pack = file->number;
 		file->damaged = file->damaged - piece->damaged + damaged;
@@ -288,7 +311,11 @@ void archive_read_end(struct log *log, struct log_read *read)
 		unpacked_keep(&archive->unpacked, read->unpacked);
 	unpacked_unref(read->unpacked);
 	read->unpacked = NULL;
+	read->pack = NULL;
+	if (file == NULL)
+		return;
 	file->pins--;
 	archive->sweep = archive->sweep || file->alive == 0;
-	read->pack = NULL;
+	if (searched)
+		evict_shrink(log);
 }

@@ -139,10 +139,8 @@ static int begin_viewed(struct log *log, struct log_read *read)
 		if (rc != -ENOENT)
 			return rc;
 	}
-	if (segment == NULL && piece != NULL)
-		archive_read_begin(log, read, piece);
 	if (segment == NULL)
-		return piece == NULL ? -ENOENT : 0;
+		return piece == NULL ? -ENOENT : archive_read_begin(log, read, piece);
 	enter(log, read, segment);
 	read->record = (struct log_record){.entry = segment->base.entry + 1};
 	if (segment->index == NULL)

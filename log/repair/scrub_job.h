@@ -27,6 +27,8 @@ struct scrub_job {
 	bool base_cell; /* LOG_SCRUB_CELLS: this step checks the log's base cell, not one of the user's */
 	bool mark_lost; /* LOG_SCRUB_SEGMENTS: the store's durable mark is damaged */
 	struct log_pack_file *pack;    /* LOG_SCRUB_PACKS, pinned; job.data has a byte of flags for each block */
+	bool evicted;                  /* that pack was evicted when the job began, */
+	bool directory_lost;           /* and its directory cannot be read */
 	struct scrub_state base, head; /* LOG_SCRUB_STATES: the base and the next one; job.footer is the checkpoint */
 };
 

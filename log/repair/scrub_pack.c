@@ -1,4 +1,6 @@
-/* Scrubbing a pack: its file is compared with the directory that the archive has in memory. */
+/* Scrubbing a pack: its file is compared with the directory that the archive has in memory. That of an evicted
+ * pack is loaded first. */
+#include "log/archive/evict.h"
 #include "log/pages.h"
 #include "log/repair/scrub_job.h"
 
@@ -12,13 +14,10 @@ enum { BLOCK_NEEDED = 1, BLOCK_DAMAGED = 2 };
 /* The first pack with live records whose number is at least `number`, or NULL. */
 static struct log_pack_file *pack_from(const struct archive *archive, uint64_t number)
 {
-	struct log_pack_file *lowest = NULL;
-	for (size_t i = 0; i < archive->file_count; i++) {
-		struct log_pack_file *file = archive->files[i];
-		if (file->alive > 0 && file->number >= number && (lowest == NULL || file->number < lowest->number))
-			lowest = file;
-	}
-	return lowest;
+	size_t i = archive_file_place(archive, number);
+	while (i < archive->file_count && archive->files[i]->alive == 0)
+		i++;
+	return i < archive->file_count ? archive->files[i] : NULL;
 }
 
 /* Whether block `number` of the pack has any live records. */
@@ -46,8 +45,9 @@ int scrub_pack_plan(struct log *log, struct scrub_job *step)
 		return -ENOMEM;
 	/* All blocks are needed while a pack is provisional: it may have replaced some, and may still be deleted. */
 	const bool provisional = log_archive_provisional(log) != 0;
+	step->evicted = file->state != PACK_LOADED;
 	for (uint32_t i = 0; i < file->directory.count; i++)
-		step->job.data[i] = provisional || is_alive(&log->archive, file, i) ? BLOCK_NEEDED : 0;
+		step->job.data[i] = provisional || step->evicted || is_alive(&log->archive, file, i) ? BLOCK_NEEDED : 0;
 	step->pack = file;
 	file->pins++;
 	step->next.number = file->number < step->next.last_pack ? file->number + 1 : 0;
@@ -82,8 +82,13 @@ static int check_blocks(struct log_job *job, const struct pack_directory *direct
 static int check(struct scrub_job *step, const char *path, unsigned char *bytes)
 {
 	struct log_job *job = &step->job;
-	const struct pack_directory *directory = &step->pack->directory;
+	const struct pack_directory *directory = step->evicted ? &job->directory : &step->pack->directory;
 	const uint64_t missed = pages_missed();
+	const int found = step->evicted ? evict_read(step->pack, &job->directory, step->reader, job->folder) : 0;
+	step->directory_lost = found == -EBADMSG || found == -EIO;
+	job->unreadable = step->directory_lost && (found == -EIO || pages_missed() != missed);
+	if (found != 0)
+		return step->directory_lost ? 0 : found;
 	const int rc = load(step->reader, path, bytes, directory->size);
 	/* In a read-only log, the process that writes the log may have just deleted the pack. */
 	if (rc != 0 && (rc != -ENOENT || step->read_only))
@@ -134,6 +139,12 @@ void scrub_pack_end(struct log *log, struct scrub_job *step)
 	char path[PATH_MAX];
 	if (file == NULL)
 		return;
+	if (step->directory_lost && file->state != PACK_LOADED)
+		evict_lose(log, file, step->job.unreadable);
+	if (step->job.directory.blocks != NULL && evict_load(log, file, &step->job.directory) != 0) {
+		clog_error_set(&step->job.error, -ENOMEM, "%s: out of memory while loading an archive file", log->path);
+		step->job.data_size = 0;
+	}
 	for (uint32_t i = 0; i < step->job.data_size; i++)
 		mark(&log->archive, file, i, (step->job.data[i] & BLOCK_DAMAGED) != 0);
 	if (step->job.data_size > 0)
@@ -143,4 +154,5 @@ void scrub_pack_end(struct log *log, struct scrub_job *step)
 		scrub_found(step, LOG_SCRUB_DAMAGED, path);
 	file->pins--;
 	log->archive.sweep = log->archive.sweep || file->alive == 0;
+	evict_shrink(log);
 }

@@ -269,6 +269,8 @@ int log_chore_begin(struct log *log, struct log_job **job)
 	int rc = log->dropped != NULL ? plan_close(log, job) : reserve_begin(log, job);
 	if (rc == 0 && *job == NULL && !log->chore_failed)
 		rc = plan_chore(log, job);
+	if (rc == 0 && *job == NULL)
+		rc = job_plan_load(log, job);
 	if (rc == 0)
 		log->chore = *job;
 	return rc;
@@ -288,6 +290,7 @@ void log_chore_retry(struct log *log)
 		log->chore_failed = false;
 		log->reserve.due = log->reserve.due || !log->reserve.overflow || log->reserve.starved;
 	}
+	log->archive.load_failed = false;
 	log->write_again = true;
 }
 
@@ -303,7 +306,7 @@ void log_job_run(struct log_job *job)
 		[JOB_SEAL] = job_run_seal,       [JOB_TRIM] = job_run_trim,         [JOB_VERIFY] = job_run_verify,
 		[JOB_INSTALL] = job_run_install, [JOB_MEND] = job_run_mend,         [JOB_ARCHIVE] = job_run_archive,
 		[JOB_SWEEP] = job_run_sweep,     [JOB_CELL] = job_run_cell,         [JOB_RESERVE] = reserve_run,
-		[JOB_CLOSE] = run_close,         [JOB_SCRUB] = job_run_scrub};
+		[JOB_CLOSE] = run_close,         [JOB_SCRUB] = job_run_scrub,       [JOB_LOAD] = job_run_load};
 	struct log_disk *disk = job->disk;
 	/* A provisional pack brings records, and replaces no segment. */
 	if (job->draws && (job->kind != JOB_ARCHIVE || job->base.entry == 0))
@@ -405,6 +408,8 @@ int log_job_end(struct log *log, struct log_job *job, struct clog_error *err)
 		job_end_scrub(log, job);
 	else if (job->kind == JOB_ARCHIVE)
 		job_end_archive(log, job);
+	else if (job->kind == JOB_LOAD)
+		job_end_load(log, job);
 	else if (job->kind == JOB_SWEEP || job->kind == JOB_CLOSE)
 		log->chore = NULL;
 	else if (job->kind == JOB_RESERVE)

@@ -23,6 +23,7 @@ enum job_kind {
 	JOB_MEND,
 	JOB_ARCHIVE,
 	JOB_SWEEP,
+	JOB_LOAD,
 	JOB_CELL, /* belongs to no log; has cell, and in data the value and the file's name */
 	JOB_RESERVE,
 	JOB_CLOSE,
@@ -125,7 +126,8 @@ struct log_job {
 
 	/* JOB_ARCHIVE, which writes a pack (also: data, base.entry), and JOB_SWEEP, which deletes one. */
 	uint64_t pack;
-	struct pack_directory directory;
+	struct pack_directory directory; /* also JOB_LOAD and JOB_SCRUB, of an evicted pack */
+	struct log_pack_file *pack_file; /* JOB_LOAD, pinned */
 };
 
 /* What a log knows of its entries besides their frames. */
@@ -152,6 +154,7 @@ int job_run_install(struct log_job *job);
 int job_run_mend(struct log_job *job);
 int job_run_archive(struct log_job *job);
 int job_run_sweep(struct log_job *job);
+int job_run_load(struct log_job *job);
 int job_run_cell(struct log_job *job);
 
 /* The ends of those that are not in job.c. */
@@ -161,6 +164,7 @@ void job_end_verify(struct log *log, struct log_job *job);
 void job_end_scrub(struct log *log, struct log_job *job);
 void job_end_install(struct log *log, struct log_job *job);
 void job_end_mend(struct log *log, struct log_job *job);
+void job_end_load(struct log *log, struct log_job *job);
 void job_end_archive(struct log *log, struct log_job *job);
 
 /* The footer of a segment that is complete, without the state: its part of the runs of terms and of the
@@ -172,6 +176,8 @@ int job_plan_trim(struct log *log, struct log_job **job);
 bool job_trim_awaits_seal(const struct log *log);
 /* A chore that deletes a pack, or NULL in *job. -ENOMEM. */
 int job_plan_sweep(struct log *log, struct log_job **job);
+/* A chore that loads a stale pack (archive/evict.h), or NULL in *job. -ENOMEM. */
+int job_plan_load(struct log *log, struct log_job **job);
 
 /* Sets job->error: the file, what failed with it, and why. Returns the error. */
 int job_fail(struct log_job *job, const char *path, const char *what, int rc);

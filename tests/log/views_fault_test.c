@@ -153,7 +153,7 @@ static int skip_sync_folder(struct log_disk *disk, const char *path)
 }
 
 /* On real files: the disk in memory allocates, too. */
-static void a_failed_allocation_loses_no_live_record(void **state)
+static void fail_each_allocation(uint32_t pool_size)
 {
 	char folder[FOLDER_PATH_SIZE];
 	struct log_disk disk = *log_disk_posix();
@@ -164,6 +164,7 @@ static void a_failed_allocation_loses_no_live_record(void **state)
 		struct many *many = many_create(1, "");
 		folder_enter(folder);
 		many->disk = &disk;
+		many->pool_size = pool_size;
 		many_play(many, "o");
 		allocation_fail(++nth);
 		live_through(many, -ENOMEM);
@@ -176,6 +177,16 @@ static void a_failed_allocation_loses_no_live_record(void **state)
 	assert_true(nth > 200);
 }
 
+static void a_failed_allocation_loses_no_live_record(void **state)
+{
+	fail_each_allocation(0);
+}
+
+static void a_failed_allocation_loses_no_evicted_record(void **state)
+{
+	fail_each_allocation(1);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -183,6 +194,7 @@ int main(void)
 		cmocka_unit_test(segments_without_a_state_go_with_the_next_that_has_one),
 		cmocka_unit_test(a_failed_call_loses_no_live_record),
 		cmocka_unit_test(a_failed_allocation_loses_no_live_record),
+		cmocka_unit_test(a_failed_allocation_loses_no_evicted_record),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }

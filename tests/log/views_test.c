@@ -6,6 +6,21 @@
 #include "tests/log/fixture/many.h"
 #include "tests/log/fixture/script.h"
 
+/* After the chores, no pack is left that a log without evictions would delete. */
+static void expect_no_dead_pack(struct many *many)
+{
+	struct log_archive_stat is;
+	struct log_archive_stat must;
+	many_play(many, "sc");
+	struct many *copy = many_copy(many, many->memory);
+	copy->pool_size = 0;
+	many_play(copy, "oc");
+	log_archive_stat(many->log, &is);
+	log_archive_stat(copy->log, &must);
+	assert_int_equal(is.packs, must.packs);
+	many_destroy(copy);
+}
+
 static void random_steps_keep_every_log_as_the_model_says(void **state)
 {
 	static const char steps[] = "aaaaaaaafsssccoxxttvrrmmdd";
@@ -20,6 +35,8 @@ static void random_steps_keep_every_log_as_the_model_says(void **state)
 			memory_disk_set_resident(many->memory, dice_below(&many->dice, 2000), 200);
 			if (i % 10 == 0)
 				assert_int_equal(many_check(many), 0);
+			if (i % 50 == 49)
+				expect_no_dead_pack(many);
 		}
 		many_destroy(many);
 	}
