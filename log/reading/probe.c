@@ -17,7 +17,7 @@ static size_t guess(const struct log_read *read, size_t count, const struct log_
 	return i < count ? i : count - 1;
 }
 
-bool probe_files(struct log_read *read, size_t count, struct log_span bounds, probe_cb *cb, size_t *place)
+bool probe_files(struct log_read *read, size_t count, struct log_span bounds, probe_cb cb, size_t *place)
 {
 	size_t low = 0;
 	size_t high = count;

@@ -6,10 +6,10 @@
 #include "log/views.h"
 
 /* Looks into file i, and gives its records of the read's log. Returns false if it has none, or cannot be read. */
-typedef bool probe_cb(struct log_read *read, size_t i, struct log_span *span);
+typedef bool (*probe_cb)(struct log_read *read, size_t i, struct log_span *span);
 
 /* Searches `count` files whose records lie within `bounds`, and looks into none twice. Returns true if the last file
  * that it has looked into has the record. Otherwise *place is where that file should have been. */
-bool probe_files(struct log_read *read, size_t count, struct log_span bounds, probe_cb *cb, size_t *place);
+bool probe_files(struct log_read *read, size_t count, struct log_span bounds, probe_cb cb, size_t *place);
 
 #endif

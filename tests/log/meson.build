@@ -9,7 +9,7 @@ test_log_dep = declare_dependency(link_with: test_log_lib, dependencies: [test_d
 foreach place : ['append', 'cell', 'crash', 'crc', 'repair/damage', 'repair/end', 'disk', 'failed_sync', 'fault', 'repair/flip', 'frame', 'full', 'frame_session', 'install',
                 'install_crash', 'jobs', 'join', 'near', 'repair/mend', 'repair/mend_crash', 'open', 'repair/open_damage', 'query', 'random', 'range',
                 'read', 'repair/read_damage', 'read_wait', 'reserve', 'repair/salvage', 'repair/scrub', 'state', 'stream', 'trim', 'trim_fault',
-                'truncate', 'truncate_crash', 'truncate_fault', 'repair/verify', 'repair/verify_fault', 'archive', 'compress', 'evicted', 'evicted_pack', 'gather', 'headroom', 'lazy', 'views', 'repair/views_damage']
+                'truncate', 'truncate_crash', 'truncate_fault', 'repair/verify', 'repair/verify_fault', 'archive', 'compress', 'pool/evicted', 'pool/evicted_pack', 'gather', 'headroom', 'lazy', 'views', 'repair/views_damage']
   name = paths.name(place)
   test('log_' + name, executable('log_' + name + '_test', place + '_test.c', dependencies: test_log_dep),
     suite: ['log'] + (name in ['crash', 'flip', 'install_crash', 'lazy'] ? ['exhaustive', 'slow'] : []) +
@@ -20,7 +20,7 @@ foreach name : ['allocation', 'scarce', 'views_fault']
   test('log_' + name, executable('log_' + name + '_test', name + '_test.c',
     dependencies: [test_log_dep, test_allocation_dep]), suite: 'log', timeout: 600)
 endforeach
-test('log_memory', executable('log_memory_test', 'memory_test.c', dependencies: test_log_dep,
+test('log_memory', executable('log_memory_test', 'pool/memory_test.c', dependencies: test_log_dep,
   link_args: ['-Wl,--wrap=malloc', '-Wl,--wrap=calloc', '-Wl,--wrap=realloc', '-Wl,--wrap=free']),
   suite: 'log', timeout: 600)
 
