@@ -169,7 +169,7 @@ LIMITS = {
         "writes": "WAIT_WRITES_SIZE_MAX>>20 WAIT_PARKED_SIZE_MAX>>20",
         "entries": "FLOW_WINDOW_SIZE>>20",
         "clients' sessions": "DEDUP_SIZE_MAX>>20",
-        "indexes": "LOG_INDEX_MEMORY_MAX>>20",
+        "indexes": "LOG_POOL_SIZE_DEFAULT>>20",
     },
 }
 

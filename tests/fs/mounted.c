@@ -1,6 +1,7 @@
 #include "tests/fs/mounted.h"
 
 #include "base/errand/errand.h"
+#include "base/turn/turn.h"
 #include "base/auth/auth.h"
 #include "base/observe/observe.h"
 #include "tests/fs/dead_mount.h"
