@@ -163,8 +163,9 @@ static void forget_stale_session(struct client *client)
 {
 	const struct batches *batches = &client->batches;
 	const uint64_t idle_max_ms = (uint64_t)IDLE_DEADLINES * MIN(client->deadline_ms, CLIENT_DEADLINE_MS);
-	if (batches->backlog.count.total == 0 && (client_now(client) - batches->answered_ms >= idle_max_ms ||
-	                                          client->view.state.term > batches->session_term))
+	const bool outlived_leader = batches->session_term != 0 && client->view.state.term > batches->session_term;
+	if (batches->backlog.count.total == 0 &&
+	    (client_now(client) - batches->answered_ms >= idle_max_ms || outlived_leader))
 		client->numbers.session = 0;
 }
 
@@ -272,7 +273,7 @@ static const struct task_kind *kind_of(const struct batch *batch)
 static void number(struct client *client, struct batch *batch)
 {
 	struct numbers *numbers = &client->numbers;
-	if (numbers->next_ordinal == 0)
+	if (client->batches.session_term == 0)
 		client->batches.session_term = client->view.state.term;
 	batch->session = numbers->session;
 	batch->session_key = numbers->key;

@@ -13,8 +13,8 @@ struct batches {
 	struct batch *under_way, **under_way_last; /* oldest first */
 	size_t under_way_count;
 	struct service_backlog backlog;
-	uint64_t answered_ms;  /* when the last one was */
-	uint64_t session_term; /* in which the session got its first batch */
+	uint64_t answered_ms;  /* when the last one was, or the session was opened */
+	uint64_t session_term; /* in which the session was opened, or else got its first batch; 0: not known yet */
 	uint64_t second_size;  /* bytes that the link carries in a second, at least, judging by the last answer */
 	uint64_t old_term;     /* a term whose leader does not know SERVICE_AFTER_PREVIOUS */
 	struct batch *newest[SERVICE_LOG_SLOTS]; /* by its log's slot, while it waits and was never sent */

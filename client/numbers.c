@@ -33,6 +33,8 @@ static void done(struct task *task, int status)
 		status = -EPROTO;
 	numbers->next_sequence = 1;
 	numbers->next_ordinal = 0;
+	client->batches.answered_ms = client_now(client);
+	client->batches.session_term = client->view.state.term;
 	/* Where it is not known, or nobody could be reached, what waits goes on waiting until its own time is over. */
 	if (status != 0 && status != -EHOSTUNREACH && !service_unknown(status))
 		batches_refuse(client, status);

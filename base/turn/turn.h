@@ -28,7 +28,7 @@
 #define TURN_NS 6000000U       /* the time for all tasks of a turn, in equal slices for the kinds */
 #define TURN_GLANCE_NS 50000U  /* the background's least slice */
 #define TURN_SHIFT_NS 2000000U /* the background's work between two rests */
-#define TURN_PERCENT 40U       /* its share of the time beside appends */
+#define TURN_PERCENT 35U       /* its share of the time beside appends */
 #define TURN_OLDEST 4U         /* the oldest newcomers get one part in so many */
 #define TURN_LONG_NS 50000000U /* processor time that makes a turn long */
 

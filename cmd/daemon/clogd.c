@@ -253,12 +253,6 @@ static int open_loop(struct clogd *clogd, struct clog_error *err)
 	return 0;
 }
 
-/* Members' certificates are taken anew when their files change. */
-static struct tls_context *tls_now(void *arg)
-{
-	return ((const struct clogd *)arg)->renew.tls;
-}
-
 static struct acceptor_options accept_at(struct clogd *clogd, const char *listen, const char *address)
 {
 	const bool any_host = options_any_host(&clogd->options, listen, cluster_address(clogd->cluster));
@@ -266,8 +260,8 @@ static struct acceptor_options accept_at(struct clogd *clogd, const char *listen
 	                                 .address = address,
 	                                 .auth = &clogd->auth,
 	                                 .tls = clogd->renew.tls,
-	                                 .tls_now = tls_now,
-	                                 .tls_arg = clogd,
+	                                 .tls_now = renew_tls,
+	                                 .tls_arg = &clogd->renew,
 	                                 .tls_1_2 = clogd->options.tls_1_2,
 	                                 .plaintext = clogd->options.plaintext,
 	                                 .any_host = any_host};

@@ -46,6 +46,11 @@ void renew_look(struct renew *renew, bool force)
 	report(renew);
 }
 
+struct tls_context *renew_tls(void *renew)
+{
+	return ((const struct renew *)renew)->tls;
+}
+
 void renew_finish(struct renew *renew)
 {
 	fileset_unwatch(&renew->watch);

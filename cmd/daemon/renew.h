@@ -24,6 +24,8 @@ void renew_init(struct renew *renew, const char *folder);
  * they are not valid for this member, an event says why. Also tells the service when the certificates end. To be
  * called every second or so. */
 void renew_look(struct renew *renew, bool force);
+/* Lends the certificates that a struct renew has in use now. */
+struct tls_context *renew_tls(void *renew);
 void renew_finish(struct renew *renew);
 
 #endif

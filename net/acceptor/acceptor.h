@@ -42,13 +42,13 @@
 
 #include <sys/queue.h>
 
-#define ACCEPTOR_DRAIN_MS 5000u   /* how long connections may stay open after acceptor_stop */
-#define ACCEPTOR_NETWORKS_MAX 32u /* the most networks in one list */
-#define ACCEPTOR_QUEUE_MS 2000U   /* the overflow moves quickly while its connections wait less than this */
+#define ACCEPTOR_DRAIN_MS 5000u     /* how long connections may stay open after acceptor_stop */
+#define ACCEPTOR_NETWORKS_MAX 32u   /* the most networks in one list */
+#define ACCEPTOR_QUEUE_MS 2000U     /* the overflow moves quickly while its connections wait less than this */
 #define ACCEPTOR_STRANGER_MS 10000U /* for a handshake and a login, without the time that they wait for their turn */
-#define ACCEPTOR_SILENT_MS 1000U
-#define ACCEPTOR_BACKLOG 4096     /* connections that the kernel keeps until they are accepted */
-#define ACCEPTOR_WAIT 1           /* a result of acceptor_claim */
+#define ACCEPTOR_SILENT_MS 1000U    /* the same, after which a full listener may displace the stranger */
+#define ACCEPTOR_BACKLOG 4096       /* connections that the kernel keeps until they are accepted */
+#define ACCEPTOR_WAIT 1             /* a result of acceptor_claim */
 /* The connections that may use spare descriptors: in the reserve, of the owner, and before their first request. */
 #define ACCEPTOR_SPARE_RESERVE 12U
 #define ACCEPTOR_SPARE_OWNERS 4U

@@ -6,7 +6,7 @@ fs_test_lib = static_library('fs_test', 'dead_mount.c', 'fake_service.c', 'mount
 
 # In the test of access, another policy stands for the one of auth/. The others move the clock.
 fs_test_clock = ['-Wl,--wrap=uv_now,--wrap=uv_timer_init,--wrap=uv_timer_start']
-fs_test_link_args = {'access': ['-Wl,--wrap=auth_authorize'], 'acl': ['-Wl,--wrap=uv_now'], 'timer': fs_test_clock,
+fs_test_link_args = {'access': ['-Wl,--wrap=auth_authorize,--wrap=auth_authorize_some'], 'acl': ['-Wl,--wrap=uv_now'], 'timer': fs_test_clock,
   'wait': fs_test_clock}
 
 foreach place : ['access', 'caveats', 'listing', 'logs', 'node', 'operations', 'programs', 'refusals', 'reply', 'submit', 'tree',

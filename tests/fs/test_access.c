@@ -23,13 +23,21 @@ static _Atomic unsigned *nobody_may;
 
 int __wrap_auth_authorize(const struct auth_policy *policy, const struct auth_principal *principal,
                           enum auth_action action, const char *log);
+int __wrap_auth_authorize_some(const struct auth_policy *policy, const struct auth_principal *principal,
+                               unsigned actions, const char *log);
+
+int __wrap_auth_authorize_some(const struct auth_policy *policy, const struct auth_principal *principal,
+                               unsigned actions, const char *log)
+{
+	if (strcmp(log, mounted_log()) != 0)
+		assert_string_equal(log, "log");
+	return principal->uid == policy->owner || (*nobody_may & actions) ? 0 : -EACCES;
+}
 
 int __wrap_auth_authorize(const struct auth_policy *policy, const struct auth_principal *principal,
                           enum auth_action action, const char *log)
 {
-	if (strcmp(log, mounted_log()) != 0)
-		assert_string_equal(log, "log");
-	return principal->uid == policy->owner || (*nobody_may & 1u << action) ? 0 : -EACCES;
+	return __wrap_auth_authorize_some(policy, principal, AUTH_BIT(action), log);
 }
 
 /* Runs a step as another user, in a process of its own. Gives the errno that the step returned. */

@@ -10,6 +10,7 @@
 
 #include "net/kafka/private.h"
 #include "tests/cluster/member.h"
+#include "tests/net/acceptor/unlimited.h"
 
 #define SEPARATOR "\xff<=>"
 #define REQUESTS_MAX 24
@@ -29,33 +30,6 @@ static void (*on_connection)(uv_stream_t *listener, int status);
 int channels_create(struct channels **channels, uv_loop_t *loop, unsigned silence_ms, struct clog_error *err)
 {
 	return 0;
-}
-
-void channels_lend(struct channels *channels)
-{
-}
-
-void channels_pace(struct channels *channels)
-{
-}
-
-bool channel_is_waiting(const struct channel *channel)
-{
-	return false;
-}
-
-uint64_t channel_waited_ms(const struct channel *channel)
-{
-	return 0;
-}
-
-bool channel_is_spare(const struct channel *channel)
-{
-	return false;
-}
-
-void channels_count_refusal(struct channels *channels)
-{
 }
 
 void channels_destroy(struct channels *channels, void (*closed)(void *arg), void *arg)

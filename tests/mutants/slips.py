@@ -28,7 +28,7 @@ SLIPS = {
         "cluster/keys/pass.c", "? pass->turn - pass->copies.first_offset : 0", "? pass->turn : 0",
         "tests/cluster/cluster_test_passes", "pass->at.number == pass->read_count"),
     "emptied_index_stays_in_the_totals": Slip(
-        "cluster/keys/index.c", "index_room_count(index, false);\n\ttable_finish(", "table_finish(",
+        "cluster/keys/index.c", "index_room_count(index, false);\n\ttable_discard(", "table_discard(",
         "tests/cluster/cluster_test_races", "indexes->count == count"),
     "narrow_index_takes_all_keys": Slip(
         "cluster/keys/index.c", "key.data == NULL || !covers(index, key)", "key.data == NULL",

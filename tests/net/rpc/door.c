@@ -1,6 +1,7 @@
 #include "tests/net/rpc/door.h"
 
 #include "service/keys.h"
+#include "tests/net/acceptor/unlimited.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -27,33 +28,6 @@ int channels_create(struct channels **channels, struct uv_loop_s *loop, unsigned
 {
 	*channels = (struct channels *)((char *)loop - offsetof(struct door, loop));
 	return 0;
-}
-
-void channels_lend(struct channels *channels)
-{
-}
-
-void channels_pace(struct channels *channels)
-{
-}
-
-bool channel_is_waiting(const struct channel *channel)
-{
-	return false;
-}
-
-uint64_t channel_waited_ms(const struct channel *channel)
-{
-	return 0;
-}
-
-bool channel_is_spare(const struct channel *channel)
-{
-	return false;
-}
-
-void channels_count_refusal(struct channels *channels)
-{
 }
 
 void channels_destroy(struct channels *channels, void (*closed)(void *arg), void *arg)
