@@ -33,6 +33,7 @@ static struct turn {
 	unsigned count;         /* of all queued tasks */
 	uint64_t used_ns;       /* by all tasks in this turn */
 	enum turn_kind running; /* or NO_KIND */
+	enum turn_kind inner;   /* of the last task that has run within the running one, or NO_KIND */
 	uint64_t since_ns;      /* when the running kind was last charged */
 	uint64_t round;         /* counts the calls of serve */
 	int64_t owed_ns;        /* positive: the oldest newcomer goes next */
@@ -82,9 +83,11 @@ static void run(struct turn_task *task, enum turn_kind kind)
 	const enum turn_kind outer = turn.running;
 	charge();
 	turn.running = kind;
+	turn.inner = NO_KIND;
 	task->run(task);
 	charge();
 	turn.running = outer;
+	turn.inner = kind;
 }
 
 /* A task that queues itself again may be waiting for something else, so it does not run again in this round. */
@@ -260,7 +263,7 @@ bool turn_has_time(void)
 	if (turn.running == NO_KIND)
 		return true;
 	charge();
-	return may_run(turn.running);
+	return may_run(turn.running) && (turn.inner == NO_KIND || may_run(turn.inner));
 }
 
 void turn_note_sync(void)

@@ -25,8 +25,8 @@
 #include <stdint.h>
 #include <sys/queue.h>
 
-#define TURN_NS 6000000U       /* the time for all tasks of a turn, in equal slices for the kinds */
-#define TURN_GLANCE_NS 50000U  /* the background's least slice */
+#define TURN_NS 12000000U      /* the time for all tasks of a turn, in equal slices for the kinds */
+#define TURN_GLANCE_NS 250000U /* the background's least slice */
 #define TURN_SHIFT_NS 2000000U /* the background's work between two rests */
 #define TURN_PERCENT 35U       /* its share of the time beside appends */
 #define TURN_OLDEST 4U         /* the oldest newcomers get one part in so many */
@@ -71,7 +71,8 @@ void turn_queue(struct turn_task *task, enum turn_kind kind);
 bool turn_run(struct turn_task *task, enum turn_kind kind);
 /* Takes the task out of its queue, if it is in one. */
 void turn_cancel(struct turn_task *task);
-/* Whether the running task may go on with another piece. Always true outside a task. */
+/* Whether the running task may go on with another piece: its kind has time left, and so has that of a task that has run
+ * within it, since the next such task would only be queued. Always true outside a task. */
 bool turn_has_time(void);
 /* Notes that appends were synced, for rule 3. */
 void turn_note_sync(void);

@@ -141,6 +141,7 @@ static void answers_go_first_and_each_queue_keeps_its_order(void **state)
 	assert_memory_equal(order, ((const unsigned[]){0, 1, 2, 3, 4}), 5 * sizeof *order);
 }
 
+/* Not exactly: the other kinds lose the turns that a very long task fills. */
 static void kinds_get_equal_time_whatever_their_tasks_cost(void **state)
 {
 	add(0, 100, (struct work){.kind = TURN_ANSWER, .cost_ns = 20 * MS, .repeats = true});
@@ -148,8 +149,8 @@ static void kinds_get_equal_time_whatever_their_tasks_cost(void **state)
 	add(200, 100, (struct work){.kind = TURN_BULK, .cost_ns = 300 * US, .repeats = true});
 	while (spent_ns(0, 100) < 2000 * MS)
 		take_turn();
-	assert_in_range(spent_ns(100, 100), 1800 * MS, 2200 * MS);
-	assert_in_range(spent_ns(200, 100), 1800 * MS, 2200 * MS);
+	assert_in_range(spent_ns(100, 100), 1700 * MS, 2300 * MS);
+	assert_in_range(spent_ns(200, 100), 1700 * MS, 2300 * MS);
 }
 
 static void the_loop_polls_after_each_task_of_a_lone_reader_and_no_more(void **state)
@@ -190,12 +191,12 @@ static void the_background_rests_while_appends_are_synced(void **state)
 static void long_bulk_tasks_beside_appends_do_not_take_every_shift(void **state)
 {
 	add(0, 1, (struct work){.kind = TURN_BULK, .cost_ns = TURN_NS, .repeats = true});
-	add(1, 20, (struct work){.kind = TURN_NEWCOMER, .cost_ns = MS});
+	add(1, 100, (struct work){.kind = TURN_NEWCOMER, .cost_ns = MS});
 	while (works[0].runs < 4) {
 		turn_note_sync();
 		uv_run(&loop, UV_RUN_ONCE);
 	}
-	assert_in_range(spent_ns(1, 20), 2ULL * TURN_NS, 20 * MS);
+	assert_in_range(spent_ns(1, 100), 2ULL * TURN_NS, 4ULL * TURN_NS);
 }
 
 static void a_background_that_takes_less_than_its_share_does_not_rest(void **state)
@@ -230,10 +231,17 @@ static void newcomers_that_have_hung_up_do_not_use_up_the_part_of_the_oldest(voi
 static void run_inner(struct turn_task *task)
 {
 	works[1] = works[2] = (struct work){.task.run = do_work, .cost_ns = 2 * SLICE_NS};
-	assert_true(turn_run(&works[1].task, TURN_BULK));
-	assert_false(turn_run(&works[2].task, TURN_BULK));
 	assert_true(turn_has_time());
-	now_ns += SLICE_NS;
+	assert_true(turn_run(&works[1].task, TURN_BULK));
+	assert_false(turn_has_time());
+	assert_false(turn_run(&works[2].task, TURN_BULK));
+}
+
+static void use_slice(struct turn_task *task)
+{
+	now_ns += SLICE_NS - 1;
+	assert_true(turn_has_time());
+	now_ns++;
 	assert_false(turn_has_time());
 }
 
@@ -242,6 +250,8 @@ static void a_task_within_another_is_charged_to_its_own_kind(void **state)
 	works[0].task.run = run_inner;
 	assert_true(turn_run(&works[0].task, TURN_MOUNT));
 	assert_true(turn_has_time());
+	works[0].task.run = use_slice;
+	assert_true(turn_run(&works[0].task, TURN_MOUNT));
 	assert_true(works[2].task.queued);
 	take_turn();
 	take_turn();
