@@ -81,6 +81,7 @@ class CrowdTest(MemberTest):
         """A client whose kernel takes little in its place."""
         client = socket.socket()
         client.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 32 << 10)
+        client.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)  # or a greeting after TLS waits 40 ms
         client.settimeout(60)
         client.connect((HOST, port))
         if self.tls:
