@@ -27,8 +27,8 @@ struct view {
 	};
 };
 
-/* The views of all logs in a segment. An *outline* is this struct without the views' runs: it stays in memory longer than
- * the rest of the index (reading/pool.h). */
+/* The views of all logs in a segment. An *outline* is this struct without the views' runs: it stays in memory longer
+ * than the rest of the index (reading/pool.h). */
 struct runs {
 	struct view *views;
 	uint32_t view_count;

@@ -2,9 +2,9 @@
  * connection's memory and channel, and service/gate authorizes its requests. All calls are made on the loop's thread.
  *
  * A client is a *stranger* until it has completed its protocol's handshake. Any number may arrive together: their
- * handshakes wait for the loop's budget (base/turn/turn.h), where a silent or distant one is in nobody's way. Anybody can
- * open a connection, so a stranger may keep the listener waiting for ACCEPTOR_STRANGER_MS in all. When the listener is
- * full, a new connection displaces one that has done so for ACCEPTOR_SILENT_MS.
+ * handshakes wait for the loop's budget (base/turn/turn.h), where a silent or distant one is in nobody's way. Anybody
+ * can open a connection, so a stranger may keep the listener waiting for ACCEPTOR_STRANGER_MS in all. When the listener
+ * is full, a new connection displaces one that has done so for ACCEPTOR_SILENT_MS.
  *
  * A listener's connections form a pool (base/pool/pool.h). A connection counts for the principal of its first request,
  * which is not known when it arrives:
