@@ -208,7 +208,7 @@ int acceptor_claim(struct acceptor_client *client, const struct pool_user *user)
 void acceptor_welcome(struct acceptor_client *client);
 /* Call this with the arguments of the channel's `closed`. If TLS failed, refuses the connection and returns true. */
 bool acceptor_refuse_failed(struct acceptor_client *client, int status, const char *sentence);
-/* Call this once, when closing the client's channel. Another connection may be accepted during the call. */
+/* Call this once, when closing the client's channel. */
 void acceptor_leave(struct acceptor_client *client);
 
 #endif

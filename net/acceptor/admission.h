@@ -9,7 +9,7 @@
 void admission_init(struct acceptor *acceptor);
 /* Whether new connections should stay in the kernel's backlog for now. */
 bool admission_is_paused(const struct acceptor *acceptor);
-/* Whether a new connection would displace no other. */
+/* Whether a new connection would displace none from the overflow. */
 bool admission_has_room(const struct acceptor *acceptor);
 /* Whether the client has kept the listener waiting for that long since it arrived. */
 bool admission_is_late(const struct acceptor_client *client, uint64_t limit_ms);
