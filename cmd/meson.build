@@ -12,7 +12,8 @@ access_dep = declare_dependency(link_with: access_lib, dependencies: [service_de
 
 # How clogd and clog mount take signals, report to systemd and hand their mounts over.
 systemd_dep = dependency('libsystemd')
-lifecycle_lib = static_library('lifecycle', 'lifecycle/background.c', 'lifecycle/handover.c', 'lifecycle/notify.c', 'lifecycle/signals.c',
+lifecycle_lib = static_library('lifecycle', 'lifecycle/background.c', 'lifecycle/handover.c', 'lifecycle/notice.c',
+  'lifecycle/notify.c', 'lifecycle/signals.c',
   include_directories: root, implicit_include_directories: false,
   dependencies: [options_dep, fs_dep, service_dep, observe_dep, error_dep, uv_dep, systemd_dep])
 lifecycle_dep = declare_dependency(link_with: lifecycle_lib,

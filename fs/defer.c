@@ -6,7 +6,10 @@
  * down to the disk's pace. An outage must not stop the mount's readers, so then the stall ends and such writes fail.
  *
  * A mount with several users has a higher limit, so that an election need not stall it. It stalls at the usual limit
- * too, but goes on to the higher one after a short time without a successful append. */
+ * too, but goes on to the higher one after a short time without a successful append.
+ *
+ * A write to `buffered` waits here for room in its own queue. It shares the memory and the stalls, but has no place in
+ * its user's order: the kernel passes on only one write of an open file at a time. */
 #include "fs/private.h"
 
 #include <errno.h>
@@ -26,6 +29,11 @@ struct deferred {
 static struct deferred *deferred_of(struct wait *wait)
 {
 	return CONTAINER_OF(wait, struct deferred, wait);
+}
+
+static bool is_ordered(const struct deferred *deferred)
+{
+	return node_kind(deferred->write.node) != NODE_BUFFERED;
 }
 
 /* ---- Stalls ---- */
@@ -73,7 +81,7 @@ static void review_stall(struct timer *timer)
 	timer_stop(&fs->timers, timer);
 	fs->stalled = false;
 	fs->was_stuck |= is_full;
-	if (!fs->closing && !fs->over && !fs->leaving)
+	if (!fs->closing && !fs->over && !fs->leaving && !fs->paused)
 		uv_poll_start(&fs->poll, UV_READABLE, fs->polled);
 }
 
@@ -108,15 +116,19 @@ static void aborted(struct wait *wait)
 	end(deferred);
 }
 
-static uint64_t deadline_of(const struct wait *wait)
+static uint64_t deadline_of(struct wait *wait)
 {
+	if (!is_ordered(deferred_of(wait)))
+		return buffered_deadline(wait->fs, wait->since_ms);
 	return service_deadline(&wait->fs->patience, wait->since_ms, FS_DEADLINE_MS);
 }
 
 static bool is_first_of_user(struct deferred *deferred)
 {
 	struct wait *first = TAILQ_FIRST(&deferred->wait.fs->deferred);
-	while (deferred_of(first)->slot.uid != deferred->slot.uid)
+	if (!is_ordered(deferred))
+		return true;
+	while (deferred_of(first)->slot.uid != deferred->slot.uid || !is_ordered(deferred_of(first)))
 		first = TAILQ_NEXT(first, in_queue);
 	return first == &deferred->wait;
 }
@@ -186,7 +198,8 @@ static bool retry(struct fs *fs, struct deferred *deferred)
 	fuse_req_t req = wait_take(&deferred->wait);
 	const int rc = write_try(fs, &deferred->write);
 	if (rc == -EAGAIN) {
-		await_room(fs, deferred->slot.uid);
+		if (is_ordered(deferred))
+			await_room(fs, deferred->slot.uid);
 		wait_attach(&deferred->wait, req);
 		return false;
 	}
@@ -208,10 +221,19 @@ void defer_retry(struct fs *fs)
 		size_t i = 0;
 		while (i < blocked_count && blocked[i] != user)
 			i++;
-		if (i < blocked_count || retry(fs, deferred_of(wait)))
+		if (i < blocked_count || !is_ordered(deferred_of(wait)) || retry(fs, deferred_of(wait)))
 			continue;
 		blocked[blocked_count++] = user;
 		blocked_writes += pools_held(fs, POOLS_WRITES, user);
+	}
+}
+
+void defer_retry_buffered(struct fs *fs)
+{
+	for (struct wait *wait = TAILQ_FIRST(&fs->deferred), *next; wait != NULL; wait = next) {
+		next = TAILQ_NEXT(wait, in_queue);
+		if (!is_ordered(deferred_of(wait)))
+			retry(fs, deferred_of(wait));
 	}
 }
 
@@ -252,7 +274,7 @@ void defer_start(struct fs *fs, const struct write *write)
 	wait_begin(&deferred->wait, fs, &room_wait);
 	wait_join(&deferred->wait, &fs->deferred);
 	wait_charge(&deferred->wait, POOLS_WRITE_BYTES, opener.uid, write->size);
-	pools_set(fs, &deferred->slot, 1);
+	pools_set(fs, &deferred->slot, is_ordered(deferred) ? 1 : 0);
 	wait_set_deadline(&deferred->wait, deadline_of(&deferred->wait));
 	handle_keep(handle_of(fs, &write->file));
 	if (!fits || (needs_stall(fs) && uv_now(fs->timers.loop) < stall_end_ms(fs)))
@@ -264,6 +286,7 @@ void defer_start(struct fs *fs, const struct write *write)
 	}
 	if (write->data != NULL)
 		deferred->write.data = deferred->wait.copy + (write->data - (const char *)fs->at_hand);
-	await_room(fs, opener.uid);
+	if (is_ordered(deferred))
+		await_room(fs, opener.uid);
 	wait_attach(&deferred->wait, write->req);
 }

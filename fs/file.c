@@ -112,6 +112,17 @@ static const struct file_ops ops_due_file = {APPENDS, .open = due_open, .read = 
 static const struct file_ops ops_claim = {APPENDS, .read = read_nothing};
 static const struct file_ops ops_lines = {APPENDS, .open = lines_open, .read = acknowledgement_answer, .end = end_line,
                                           .release = lines_release};
+/* It knows by itself which requests are safe to repeat, and checks the right again for each batch. Its writes promise
+ * nothing yet, so they need not wait for a late change. */
+static const struct file_ops ops_buffered = {.skips = FILE_SKIPS_ONCE_AT_WRITE | FILE_SKIPS_ONCE_AT_END |
+                                                      FILE_SKIPS_OPENER_AT_END,
+                                             .setattr = set_nothing,
+                                             .takes_attributes = file_takes_attributes,
+                                             .open = buffered_open,
+                                             .read = read_nothing,
+                                             .write = buffered_write,
+                                             .end = buffered_end,
+                                             .release = buffered_release};
 
 /* ---- Texts ---- */
 
@@ -304,5 +315,5 @@ const struct file_ops *const file_table[OPS_COUNT] = {
 	[OPS_APPEND] = &ops_append,     [OPS_LINES] = &ops_lines,     [OPS_CLAIM] = &ops_claim,
 	[OPS_DUE_FILE] = &ops_due_file, [OPS_RECORD] = &ops_record,   [OPS_STREAM] = &ops_stream,
 	[OPS_PART] = &ops_part,         [OPS_FOLLOW] = &ops_follow,   [OPS_JOB] = &ops_job,
-	[OPS_KEYS] = &ops_keys,         [OPS_KEY] = &ops_key,
+	[OPS_KEYS] = &ops_keys,         [OPS_KEY] = &ops_key,         [OPS_BUFFERED] = &ops_buffered,
 };

@@ -95,15 +95,23 @@ int fs_check(const char *folder, bool served, struct clog_error *err);
 void fs_unmount(struct fs *fs, void (*done)(void *arg), void *arg);
 
 /* What differs for this process's mounts from the manual's usual case, because of the kernel, the process's rights or the
- * callers that it has met: a line for each, "NAME: SENTENCE". Empty without a mount. Valid until the next call. */
+ * callers that it has met: a line for each, "NAME: SENTENCE". The last may tell of lines that wait in `buffered`.
+ * Empty without a mount. Valid until the next call. */
 const char *fs_caveats(void);
 
 /* The descriptors by which another process could go on with the mount if this one crashed: for who keeps copies of them (on Linux
  * 6.9 and newer; before that the next process makes a new mount). Borrowed while it is mounted. */
 struct fs_left fs_descriptors(const struct fs *fs);
 
-/* Whether writes are waiting out an outage under a long append_timeout_ms. fs_leave would make them fail, so put it off. */
-bool fs_awaits_outage_end(const struct fs *fs);
+/* Whether fs_leave should be put off. Returns 0, or with the cause in err: -EBUSY, it would lose lines that `buffered`
+ * has accepted; -EAGAIN, it would fail writes that are waiting out an outage under a long append_timeout_ms. */
+int fs_obstacle(const struct fs *fs, struct clog_error *err);
+/* Prepares fs_leave: takes no more requests, and returns whether all lines of `buffered` are appended. Calls again(arg)
+ * in a moment, unless fs_resume, fs_leave or fs_unmount comes first. That should ask fs_obstacle, and then call one of
+ * the four. */
+bool fs_drain(struct fs *fs, void (*again)(void *arg), void *arg);
+/* Takes requests again after fs_drain. Does nothing otherwise. */
+void fs_resume(struct fs *fs);
 
 /* As fs_unmount, but leaves the mount, for another process to go on with. No more requests are taken, and none is refused: done gets the
  * descriptors once all that the service has under way is answered. They are the caller's, and closed on exec. */

@@ -3,9 +3,10 @@
 #include <errno.h>
 #include <stdlib.h>
 
-static const struct handle_type *find_type(const struct handle_type *const *types, uint32_t kind)
+static const struct handle_type *find_type(const struct handle_type *const *types, const struct keep_file *kept)
 {
-	while (*types != NULL && (*types)->kind != kind)
+	while (*types != NULL && ((*types)->kind != kept->type ||
+	                          ((*types)->only != NODE_NONE && (*types)->only != node_kind(kept->node))))
 		types++;
 	return *types;
 }
@@ -172,7 +173,7 @@ int handle_save_all(struct fs *fs)
 static int load(struct fs *fs, const struct handle_type *const *types, uint32_t number)
 {
 	struct keep_file *const kept = &fs->keep.files[number];
-	const struct handle_type *const type = find_type(types, kept->type);
+	const struct handle_type *const type = find_type(types, kept);
 	struct handle *handle;
 	char *bytes = NULL;
 	int rc = type == NULL ? -EPROTO : make(fs, number, type, &handle);

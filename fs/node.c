@@ -65,7 +65,8 @@ static const struct node_type types[NODE_KIND_LIMIT] = {
 	[NODE_SELF] = {"self", NODE_ROOT, LINK, AUTH_OBSERVE, AUTH_ADMIN, false, 0, 0, PAGE},
 	[NODE_ACL] = {AUTH_ACL_KEY, NODE_ROOT, WRITABLE(OPS_DRAFT), AUTH_OBSERVE, AUTH_ADMIN, false, ALWAYS, 0, PAGE,
                       .closed = true},
-	[NODE_LOG] = {"log", NODE_ROOT, FOLDER(OPS_LOG), AUTH_READ, AUTH_ADMIN, true, ALWAYS, ALWAYS, PAGE},
+	/* The kernel lets only those who may write to a folder rename `buffered` in it. */
+	[NODE_LOG] = {"log", NODE_ROOT, FOLDER(OPS_LOG), AUTH_READ, AUTH_PRODUCE, true, ALWAYS, ALWAYS, PAGE},
 	[NODE_APPEND] = {"append", NODE_LOG, WRITABLE(OPS_APPEND), AUTH_PRODUCE, AUTH_PRODUCE, true, 0, ALWAYS,
                          WRITE_BLOCK},
 	[NODE_LINES] = {"lines", NODE_LOG, WRITABLE(OPS_LINES), AUTH_PRODUCE, AUTH_PRODUCE, true, 0, ALWAYS,
@@ -137,6 +138,8 @@ static const struct node_type types[NODE_KIND_LIMIT] = {
 	[NODE_HELP] = {"help", NODE_STATUS, READABLE(OPS_TEXT), AUTH_OBSERVE, AUTH_ADMIN, true, ALWAYS, 0, PAGE},
 	[NODE_LOG_HELP] = {"help", NODE_LOG, LINK, AUTH_READ, AUTH_ADMIN, true, ALWAYS, ALWAYS, PAGE},
 	[NODE_READER_HELP] = {"help", NODE_READER, LINK, AUTH_READ, AUTH_ADMIN, false, 1, ALWAYS, PAGE},
+	[NODE_BUFFERED] = {"buffered", NODE_LOG, WRITABLE(OPS_BUFFERED), AUTH_PRODUCE, AUTH_PRODUCE, true, 0, ALWAYS,
+                           WRITE_BLOCK},
 	SERVICE_LOG_FLAGS(LOG_FLAG) SERVICE_READER_FLAGS(READER_FLAG)};
 
 const struct node_type *node_type(enum node_kind kind)
@@ -173,6 +176,8 @@ enum node_kind node_kind(uint64_t id)
 	const uint64_t kind = id % CODES == ESCAPE ? NODE_EXTENDED + id / CODES % CODES : id % CODES;
 	if (kind == SINCE_KIND)
 		return NODE_STREAM;
+	if (kind == NODE_LINES && (id & WINDOWED))
+		return NODE_BUFFERED;
 	return kind < NODE_KIND_LIMIT && types[kind].mode != 0 ? (enum node_kind)kind : NODE_NONE;
 }
 
@@ -219,6 +224,13 @@ int node_make(struct keep *keep, uint32_t log, enum node_kind kind, uint64_t num
 	return rc;
 }
 
+int node_buffered(struct keep *keep, uint32_t log, uint64_t count, uint64_t *id)
+{
+	/* In a plain id this is the bit WINDOWED. Another log needs a window for it, and only one. */
+	const uint64_t highest = WINDOWED >> NODE_KIND_BITS;
+	return node_make(keep, log, NODE_LINES, highest | count % WINDOW_SIZE, id);
+}
+
 bool node_is_plain(uint64_t id)
 {
 	return !(id & OF_LOG);
@@ -253,7 +265,8 @@ bool node_is_follow(uint64_t id)
 bool node_appends(uint64_t id)
 {
 	const enum node_kind kind = node_kind(id);
-	return kind == NODE_APPEND || kind == NODE_LINES || kind == NODE_CLAIM || kind == NODE_DUE_FILE;
+	return kind == NODE_APPEND || kind == NODE_LINES || kind == NODE_BUFFERED || kind == NODE_CLAIM ||
+	       kind == NODE_DUE_FILE;
 }
 
 static uint64_t window_key(const struct keep *keep, uint64_t id)

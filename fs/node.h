@@ -13,7 +13,10 @@
  * cached of a removed log can be taken for another's. Any kind may have any number in any log.
  *
  * Six bits hold only the kinds below NODE_EXTENDED. For an *extended* kind they hold an escape code, and the lowest six
- * bits of the number's field say which kind it is. Older versions have no kind of that code, and answer ESTALE. */
+ * bits of the number's field say which kind it is. Older versions have no kind of that code, and answer ESTALE.
+ *
+ * An open `buffered` must outlast the way back to an older version. So the kernel knows it by an id with the code of
+ * `lines` and a number whose highest bit is set, which no version gives to `lines` (node_buffered). */
 #ifndef CLOG_FS_NODE_H
 #define CLOG_FS_NODE_H
 
@@ -97,9 +100,10 @@ enum node_kind {
 	NODE_HELP,
 	NODE_LOG_HELP, /* links to it */
 	NODE_READER_HELP,
+	NODE_BUFFERED, /* number: as of append */
 	NODE_KIND_LIMIT,
 };
-_Static_assert(NODE_COMPRESSION == 56 && NODE_READER_HELP == 71,
+_Static_assert(NODE_COMPRESSION == 56 && NODE_BUFFERED == 72,
                "other versions use these numbers: add new ones at the end");
 
 #define NODE_KIND_BITS 6
@@ -124,6 +128,7 @@ enum node_ops {
 	OPS_SKIP,
 	OPS_APPEND,
 	OPS_LINES,
+	OPS_BUFFERED,
 	OPS_CLAIM,
 	OPS_DUE_FILE,
 	OPS_RECORD,
@@ -166,6 +171,8 @@ uint64_t node_number(uint64_t id);
 int node_make(struct keep *keep, uint32_t log, enum node_kind kind, uint64_t number, uint64_t *id);
 /* The same where the number is 0, or a count whose high bits do not matter. */
 uint64_t node_in(uint32_t log, enum node_kind kind, uint64_t count);
+/* The id by which the kernel knows a log's `buffered`. Fails as node_make. */
+int node_buffered(struct keep *keep, uint32_t log, uint64_t count, uint64_t *id);
 bool node_is_plain(uint64_t id);
 /* The node of another kind with the same log and number. Neither kind may be extended. */
 uint64_t node_as(uint64_t id, enum node_kind kind);
@@ -175,7 +182,7 @@ bool node_is_since(uint64_t id);
 /* Whether it is a reader's folder or a file in one; whether it is a log's or a reader's follow. */
 bool node_is_of_reader(uint64_t id);
 bool node_is_follow(uint64_t id);
-/* Whether a write to it appends records at once: append, lines, and what is created in records/ or due/. */
+/* Whether a write to it appends records: append, lines, buffered, and what is created in records/ or due/. */
 bool node_appends(uint64_t id);
 /* The log, the number and the st_ino of any node. A log's named files, records and parts have the same st_ino on every
  * mount. All but those of parts are below 2^53, so that JavaScript can tell them apart. All nodes of a log's append

@@ -245,6 +245,12 @@ static void on_rename(fuse_req_t req, fuse_ino_t folder, const char *name, fuse_
 	const struct file_ops *const ops = node_ops(fs_of(req), folder);
 	fs_of(req)->current.name = name;
 	explain_making(req, to_folder, to_name);
+	const bool rotates = folder == to_folder && node_find(node_kind(folder), name) == NODE_BUFFERED;
+	if (rotates && (flags & ~(unsigned)RENAME_NOREPLACE) == 0) {
+		if (caller_may_change(req, folder))
+			buffered_rename(fs_of(req), req, folder, to_name);
+		return;
+	}
 	if (ops->rename == NULL || ops != node_ops(fs_of(req), to_folder))
 		reply_error(req, -EPERM);
 	else if (folder != to_folder)

@@ -61,6 +61,10 @@ static const struct pool_rule rules[POOLS_KIND_COUNT] = {
 	[POOLS_WRITES] = {"mount_writes", "too many writes are waiting in this mount (at most 16,384)", -EHOSTUNREACH,
                           POOL_SIZES(WAIT_WRITES_MAX)},
 	[POOLS_WRITE_BYTES] = {WRITE_BYTES("32 MiB", WAIT_WRITES_SIZE_MAX)},
+	[POOLS_BUFFERED_BYTES] = {"mount_buffered",
+                                  "a write has to wait: too many lines of 'buffered' are queued in this mount (at most "
+                                  "48 MiB)",
+                                  -EAGAIN, POOL_SIZES(BUFFERED_POOL_SIZE)},
 	[POOLS_PARKED_BYTES] = {"mount_parked_requests",
                                 "too many requests are waiting for a late commit or a restart (at most 32 MiB)",
                                 -EAGAIN, POOL_SIZES(WAIT_PARKED_SIZE_MAX)},

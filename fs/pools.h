@@ -40,6 +40,7 @@ enum pools_kind {
 	POOLS_MAPPED_BYTES, /* and those copies */
 	POOLS_WRITES,       /* writes that wait for room in the service's queue, */
 	POOLS_WRITE_BYTES,  /* and their data */
+	POOLS_BUFFERED_BYTES, /* lines that `buffered` has accepted */
 	POOLS_PARKED_BYTES, /* copies of requests that wait for a late commit, or for a log after a restart */
 	POOLS_NAME_BYTES,   /* copies of requests that wait for their user's name */
 	POOLS_FACT_BYTES,   /* copies of requests that wait for facts about their process */

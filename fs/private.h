@@ -9,6 +9,7 @@
 #include "base/observe/limit.h"
 #include "base/turn/turn.h"
 #include "fs/alias.h"
+#include "fs/buffered/buffered.h"
 #include "fs/caller/caller.h"
 #include "fs/caller/writers.h"
 #include "fs/caveats.h"
@@ -107,6 +108,9 @@ struct fs {
 	struct timer linger;  /* detaches a draining mount */
 	bool draining;        /* fs_unmount was called: what needs the service is refused */
 	bool leaving;         /* fs_leave was called: nothing is taken from the kernel */
+	bool paused;          /* likewise, from fs_drain to fs_resume */
+	struct timer pause;   /* calls drain_again meanwhile */
+	void (*drain_again)(void *arg);
 	bool over;            /* the kernel has ended the session */
 	size_t metrics_size;  /* the largest that status/metrics has had since it was last opened */
 	bool closing;         /* the poll handle is closed, or being closed */
@@ -123,10 +127,11 @@ struct fs {
 	struct timer stall;            /* fires when the stall has lasted too long */
 
 	struct service_patience patience; /* of appends */
-	uint32_t submit_count;            /* appends that the service has not answered, */
-	uint64_t appended_ms;             /* and when it last acknowledged one */
+	uint32_t submit_count;            /* such appends that the service has not answered, */
+	uint64_t appended_ms;             /* and when it last acknowledged any */
 	struct observe_limit explained;   /* of events that explain a refused append */
 	struct observe_limit utc_warned;  /* of the event due_lacks_zone */
+	struct buffered_mount buffered;
 	bool split_long_lines;
 	bool stale_keys;
 	bool is_client;
@@ -240,6 +245,8 @@ void reply_piece(fuse_req_t req, const void *data, size_t data_size, size_t size
 bool reply_data(fuse_req_t req, const void *data, size_t size);
 void reply_poll(fuse_req_t req, unsigned events);
 void reply_written(fuse_req_t req, size_t size);
+/* The same without waiting for the loop's next turn, in which the answers to other writes may be ready, too. */
+void reply_written_now(fuse_req_t req, size_t size);
 /* Answers a write of that size, or with 0 a close or an fsync, with its outcome. */
 void reply_done(fuse_req_t req, size_t size, int status);
 void reply_link(fuse_req_t req, const char *target);
@@ -288,6 +295,7 @@ struct handle {
 /* What a kind of handle has besides. NULL for nothing to do. */
 struct handle_type {
 	enum handle_kind kind;
+	enum node_kind only;                   /* of two types with one kind, the first is only for such nodes */
 	size_t size;                           /* bytes of a struct that begins with a struct handle */
 	void (*finish)(struct handle *handle); /* frees what the handle holds */
 	void (*destroyed)(struct fs *fs, uint64_t number); /* after its last use; its number is not free yet */
@@ -297,7 +305,7 @@ struct handle_type {
 	int (*load)(struct handle *handle, const char *bytes, size_t size);
 };
 extern const struct handle_type handle_append, handle_lines, handle_claim, handle_follow, handle_text, handle_draft,
-	handle_newer_text, handle_key, handle_keys,
+	handle_buffered, handle_newer_text, handle_key, handle_keys,
 	handle_reader, handle_seekable_reader, handle_take_job, handle_pending_job, handle_job_opening;
 
 /* Whether open files of that kind have a handle; of the others the number is who opened them. */
@@ -343,6 +351,9 @@ struct submit {
 	struct handle *handle; /* that it comes by: kept as long as this */
 	uint64_t expected;     /* the offset of the first record; SERVICE_ANYWHERE: any */
 	struct service_bytes attributes; /* of a single record, encoded; borrowed by submit_start */
+	/* Of `buffered`: its own timeout, with which it is also sent during a stop; and whether its last try was refused. */
+	const struct service_patience *patience;
+	bool is_repeat;
 	/* Answers the request, which may be NULL. */
 	void (*answered)(struct submit *submit, fuse_req_t req, int status);
 };
@@ -356,6 +367,8 @@ void submit_set_timeout(struct fs *fs, uint64_t timeout_ms);
 void submit_hurry(struct fs *fs);
 /* Whether an append that was answered with that status has certainly appended nothing. */
 bool submit_refused(int status);
+/* Tells the opener in status/errors, and for some causes the operator, why an append has failed. */
+void submit_explain(struct fs *fs, const struct handle *handle, int status);
 /* Whether an event may explain a refused append now. It then bars the next one for a moment. */
 bool submit_may_explain(struct fs *fs);
 /* A sentence for any error of the service. */
@@ -386,11 +399,12 @@ void write_wake(struct fs *fs);
 /* Returns 0 when it is answered, or will be; else the error to answer it with, and nothing has changed. */
 int write_try(struct fs *fs, const struct write *write);
 
-/* ---- defer.c: writes that found the service's queue full ---- */
+/* ---- defer.c: writes that found the service's queue full, or that of their `buffered` ---- */
 
 /* Keeps the write, and tries it when there is room. */
 void defer_start(struct fs *fs, const struct write *write);
 void defer_retry(struct fs *fs);
+void defer_retry_buffered(struct fs *fs);
 /* Whether earlier writes of the same user are waiting, which this one must not overtake. */
 bool defer_has_earlier(struct fs *fs, const struct write *write);
 /* Tells the writer in status/errors why a write finds no room: the service has just refused it (was_tried), or it is

@@ -21,6 +21,7 @@
 #define ADDS "'>' replaces all the settings, so use '>>' to change only some"
 #define NEXT "the log's 'next' has the only offset that can be created"
 #define TRIM "to delete all records below an offset for good, write it to the log's 'first'"
+#define ROTATES "a log needs no rotation: set its 'retention'. For a program that insists on rotating, use 'buffered'"
 #define LOG_FILES                                                                                                      \
 	"write to 'append' or 'lines', read 'stream', 'follow' or records/N, and set 'retention' or 'compact' with "   \
 	"echo. Keys are in keys/, and queues in readers/NAME/; 'help' explains all files"
@@ -116,6 +117,10 @@ static const struct row {
          "of text"},
 	{EPERM, NODE_READERS, OP(RENAME), "cannot rename a reader or its files",
          "create another reader with mkdir, and copy 'offset' and the settings to it"},
+	{EPERM, NODE_LINES, OP(RENAME), "cannot rename this file", ROTATES},
+	{EPERM, NODE_APPEND, OP(RENAME), "cannot rename this file", ROTATES},
+	{EPERM, NODE_BUFFERED, OP(RENAME), "this file can be renamed only within its folder, and that has no effect",
+         "a log needs no rotation: set its 'retention'"},
 	{EPERM, ANY_FILE, OP(RENAME), "only files in keys/ can be renamed",
          "copy it with cp. A log needs no rotation: set its 'retention'"},
 	{EPERM, NODE_ROOT, MAKE, "cannot create a file at the top of the mount",
@@ -198,6 +203,10 @@ static const struct row {
 	{ENXIO, ANY_FILE, ANY, NULL, NEXT},
 	{EIO, NODE_LINES, ~READ, "an unfinished line was lost in a crash or a failed write",
          "open the file again, and repeat that line"},
+	{EIO, NODE_BUFFERED, ~READ, "this open file may have lost lines that it had accepted",
+         "open the file again, and check the log for the lines since the last successful fsync"},
+	{ETIMEDOUT, NODE_BUFFERED, ANY, "the lines are not appended yet, and the outcome is unknown",
+         "they stay queued unless this list reports a loss, so do not write them again. Read status/health"},
 	{EIO, ANY_FILE, ANY, NULL, "try another member, and read status/health"},
 	{ERANGE, NODE_DUE, ANY, "the log's retention would delete the record before it is due",
          "add a higher age= to the log's 'retention' with '>>', or write yes to 'keep' of the workers' reader"},

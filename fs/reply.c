@@ -98,6 +98,12 @@ void reply_written(fuse_req_t req, size_t size)
 	fs->answers_write = false;
 }
 
+void reply_written_now(fuse_req_t req, size_t size)
+{
+	if (req != NULL)
+		fuse_reply_write(req, size);
+}
+
 void reply_done(fuse_req_t req, size_t size, int status)
 {
 	if (status == 0 && size > 0)

@@ -1,5 +1,6 @@
 #include "fs/private.h"
 
+#include "base/error/error.h"
 #include "base/observe/observe.h"
 #include "service/readers/due.h"
 #include "service/readers/excess.h"
@@ -27,12 +28,17 @@ void submit_hurry(struct fs *fs)
 {
 	if (fs->patience.timeout_ms > FS_DEADLINE_MS)
 		fs->patience.timeout_ms = FS_DEADLINE_MS;
+	fs->buffered.patience.timeout_ms = FS_DEADLINE_MS;
 }
 
-bool fs_awaits_outage_end(const struct fs *fs)
+int fs_obstacle(const struct fs *fs, struct clog_error *err)
 {
-	return fs->patience.timeout_ms > FS_DEADLINE_MS && (fs->submit_count > 0 || !TAILQ_EMPTY(&fs->deferred)) &&
-	       uv_now(fs->poll.loop) - fs->appended_ms >= OUTAGE_MS;
+	const bool has_writes = fs->submit_count > 0 || fs->pools[POOLS_WRITES].total > 0;
+	const int rc = buffered_obstacle(fs, err);
+	if (rc == 0 && has_writes && fs->patience.timeout_ms > FS_DEADLINE_MS &&
+	    uv_now(fs->poll.loop) - fs->appended_ms >= OUTAGE_MS)
+		return clog_error_set(err, -EAGAIN, "they are waiting for the cluster to become available");
+	return rc;
 }
 
 bool submit_refused(int status)
@@ -52,7 +58,7 @@ const char *submit_reason(int status)
 }
 
 /* "No data available", "Disk quota exceeded" and "out of range" do not tell the writer what is wrong. */
-static void explain(struct fs *fs, const struct handle *handle, int status)
+void submit_explain(struct fs *fs, const struct handle *handle, int status)
 {
 	struct service_log log;
 	struct service_reader reader;
@@ -88,13 +94,14 @@ static void append_answered(struct service_append *append, void *arg)
 	struct fs *fs = submit->wait.fs;
 	struct handle *handle = submit->handle;
 	const int status = append->status;
-	fs->submit_count--;
+	fs->submit_count -= submit->patience == NULL;
 	wait_focus(&submit->wait);
 	if (status == 0)
 		fs->appended_ms = uv_now(fs->poll.loop);
 	if (status == -EAGAIN)
 		handle_explain(handle, status);
-	explain(fs, handle, status);
+	if (!submit->is_repeat)
+		submit_explain(fs, handle, status);
 	if (append->span.context.sampled)
 		trace_add(&(struct trace_span){
 			.scope = append->span,
@@ -112,7 +119,8 @@ static void append_answered(struct service_append *append, void *arg)
 int submit_start(struct submit *submit, struct fs *fs, fuse_req_t req, const void *data, const uint32_t *sizes,
                  uint32_t count)
 {
-	if (fs->draining)
+	const struct service_patience *const usual = fs->patience.timeout_ms != 0 ? &fs->patience : NULL;
+	if (fs->draining && submit->patience == NULL)
 		return -ESHUTDOWN;
 	const struct trace_scope span = trace_enter(&(struct trace_context){0});
 	const struct service_bytes *const attributes = &submit->attributes;
@@ -121,13 +129,14 @@ int submit_start(struct submit *submit, struct fs *fs, fuse_req_t req, const voi
 	const struct service_target target = {.log = node_log(&fs->keep, submit->handle->kept->node),
 	                                      .expected = submit->expected,
 	                                      .user = access_user(fs, submit->handle->opener.uid),
-	                                      .patience = fs->patience.timeout_ms != 0 ? &fs->patience : NULL};
+	                                      .patience = submit->patience != NULL ? submit->patience : usual};
 	int rc = service_append_to(fs->service, &submit->append, &target, &batch, append_answered, submit);
-	explain(fs, submit->handle, rc);
+	if (!submit->is_repeat)
+		submit_explain(fs, submit->handle, rc);
 	if (rc < 0)
 		return rc;
 	submit->append.span = span;
-	fs->submit_count++;
+	fs->submit_count += submit->patience == NULL;
 	handle_keep(submit->handle);
 	wait_for_service(&submit->wait, fs, req);
 	return 0;

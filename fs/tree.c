@@ -122,6 +122,8 @@ static int find(struct fs *fs, uint64_t folder, const char *name, uint64_t *node
 	uint64_t number = node_kind(folder) == NODE_MEMBER ? node_number(folder) : tree_number(fs, kind);
 	if (kind == NODE_LEADER && number == 0)
 		return -ENOENT;
+	if (kind == NODE_BUFFERED)
+		return node_buffered(&fs->keep, log.id, number, node);
 	*node = node_in(log.id, kind, number);
 	return 0;
 }

@@ -25,6 +25,7 @@ uint64_t tree_number(struct fs *fs, enum node_kind kind)
 	switch (kind) {
 	case NODE_APPEND:
 	case NODE_LINES:
+	case NODE_BUFFERED:
 	case NODE_CLAIM:
 	case NODE_DUE_FILE:
 	case NODE_KEY:

@@ -24,6 +24,8 @@ int write_try(struct fs *fs, const struct write *write)
 		return append_write(fs, write);
 	case NODE_LINES:
 		return lines_write(fs, write);
+	case NODE_BUFFERED:
+		return buffered_try(fs, write);
 	default:
 		return claim_write(fs, write);
 	}

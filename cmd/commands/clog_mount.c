@@ -147,9 +147,7 @@ static void end(struct mounted *mounted, enum sequel sequel)
 static void hand_over(void *arg)
 {
 	struct mounted *const mounted = arg;
-	if (fs_awaits_outage_end(mounted->fs))
-		handover_postpone(&mounted->handover);
-	else
+	if (!mounted->ending && handover_drain(&mounted->handover, &mounted->fs, 1, hand_over, mounted))
 		end(mounted, SEQUEL_PROGRAM);
 }
 
@@ -231,7 +229,7 @@ static void look(uv_timer_t *timer)
 	client_state(mounted->remote.clients[0], &state);
 	report_servers(mounted, state.no_server);
 	notify_health(&mounted->notify, &state);
-	if (mounted->handover.postponed && !fs_awaits_outage_end(mounted->fs))
+	if (handover_is_due(&mounted->handover, &mounted->fs, 1))
 		handover_check(&mounted->handover, timer->loop, hand_over, mounted);
 }
 

@@ -152,6 +152,14 @@ static int print(struct remote *remote, const char *caveats, bool json, struct c
 	return status;
 }
 
+/* The row about lines that wait in `buffered` comes last. It matters also to somebody who reads a pipe. */
+static void warn_of_backlog(const char *lines)
+{
+	const char *const row = strstr(lines, "buffered: ");
+	if (row != NULL)
+		(void)fprintf(stderr, "clog: %.*s\n", (int)strcspn(row, "\n"), row);
+}
+
 /* Prints the status with the caveats of the server's mount, and of all mounts that cannot lock for the cluster. */
 static int print_with_caveats(struct remote *remote, bool json, struct clog_error *err)
 {
@@ -167,8 +175,10 @@ static int print_with_caveats(struct remote *remote, bool json, struct clog_erro
 	const int status = fclose(stream) == 0 ? print(remote, caveats, json, err)
 	                                       : clog_fail(err, -ENOMEM, "out of memory");
 	free(caveats);
-	if (!json && !output_is_for_people())
+	if (!json && !output_is_for_people()) {
 		mount_caveats_warn(remote, state.level);
+		warn_of_backlog(client_mount_caveats(remote->clients[0]));
+	}
 	return status;
 }
 

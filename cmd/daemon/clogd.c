@@ -99,12 +99,8 @@ static void stop(struct clogd *clogd, const char *cause)
 static void hand_over(void *arg)
 {
 	struct clogd *const clogd = arg;
-	if (clogd->cause != NULL)
+	if (clogd->cause != NULL || !places_drain(&clogd->places, hand_over, clogd))
 		return;
-	if (places_await_outage_end(&clogd->places)) {
-		handover_postpone(&clogd->places.handover);
-		return;
-	}
 	clogd->leaving = true;
 	signals_close(&clogd->signals); /* further ones are the next program's */
 	stop(clogd, "SIGUSR2");
@@ -354,7 +350,7 @@ static void look_at_files(uv_timer_t *timer)
 	struct clogd *const clogd = timer->data;
 	if (clogd->phase != PHASE_RUNNING)
 		return;
-	if (clogd->places.handover.postponed && !places_await_outage_end(&clogd->places))
+	if (places_are_due(&clogd->places))
 		handover_check(&clogd->places.handover, &clogd->loop, hand_over, clogd);
 	access_look(&clogd->access, &clogd->auth);
 	renew_look(&clogd->renew, false);

@@ -70,12 +70,24 @@ static int mount_at(struct places *places, size_t number, struct uv_loop_s *loop
 	return 0;
 }
 
-bool places_await_outage_end(const struct places *places)
+static void list(const struct places *places, struct fs *mounts[static CONFIG_MOUNTS_MAX])
 {
 	for (size_t i = 0; i < CONFIG_MOUNTS_MAX; i++)
-		if (places->all[i].fs != NULL && fs_awaits_outage_end(places->all[i].fs))
-			return true;
-	return false;
+		mounts[i] = places->all[i].fs;
+}
+
+bool places_drain(struct places *places, void (*accepted)(void *arg), void *arg)
+{
+	struct fs *mounts[CONFIG_MOUNTS_MAX];
+	list(places, mounts);
+	return handover_drain(&places->handover, mounts, CONFIG_MOUNTS_MAX, accepted, arg);
+}
+
+bool places_are_due(const struct places *places)
+{
+	struct fs *mounts[CONFIG_MOUNTS_MAX];
+	list(places, mounts);
+	return handover_is_due(&places->handover, mounts, CONFIG_MOUNTS_MAX);
 }
 
 int places_check(struct places *places, const struct options *options, struct clog_error *err)

@@ -43,7 +43,8 @@ bool places_look(struct places *places);
 /* Unmounts all mounts or, with `leave`, puts them into places->handover for the next program. */
 void places_end(struct places *places, bool leave);
 
-/* Whether a hand-over now would fail writes that are waiting for the cluster to recover (fs_awaits_outage_end). */
-bool places_await_outage_end(const struct places *places);
+/* handover_drain and handover_is_due for all mounts. */
+bool places_drain(struct places *places, void (*accepted)(void *arg), void *arg);
+bool places_are_due(const struct places *places);
 
 #endif

@@ -2,6 +2,7 @@
 
 #include "base/error/error.h"
 #include "cmd/daemon/running.h"
+#include "cmd/lifecycle/notice.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -17,6 +18,7 @@
 
 #define PROC_PATH_SIZE 64u
 #define LOOK_MS 10
+#define SECOND_NS UINT64_C(1000000000)
 
 static int refuse(pid_t pid, struct clog_error *err)
 {
@@ -63,13 +65,19 @@ static bool has_memory(int maps)
 	return pread(maps, &byte, 1, 0) == 1;
 }
 
-static int await_next(pid_t pid, int process, int maps, const char *data, struct clog_error *err)
+static int await_next(pid_t pid, int process, int maps, int notices, const char *data, struct clog_error *err)
 {
-	const uint64_t end_ns = uv_hrtime() + RELOAD_WAIT_S * UINT64_C(1000000000);
+	const uint64_t begun_ns = uv_hrtime(), end_ns = begun_ns + RELOAD_WAIT_S * SECOND_NS;
+	char cause[CLOG_ERROR_TEXT_SIZE];
 	while (has_memory(maps) || running_holder(data) != pid) {
 		if (poll(&(struct pollfd){.fd = process, .events = POLLIN}, 1, LOOK_MS) > 0)
 			return clog_error_set(err, -ESRCH, "process %d has exited; see its log for the reason",
 			                      (int)pid);
+		if (notice_receive(notices, pid, cause, sizeof cause) &&
+		    uv_hrtime() - begun_ns >= RELOAD_DRAIN_S * SECOND_NS)
+			return clog_error_set(err, -EBUSY,
+			                      "cannot reload now: %s; process %d serves on, and reloads once they are appended",
+			                      cause, (int)pid);
 		if (uv_hrtime() >= end_ns)
 			return clog_error_set(err, -ETIMEDOUT,
 			                      "process %d did not reload within %d s; see its log for the reason",
@@ -83,9 +91,11 @@ int reload_replace(pid_t pid, const char *data, struct clog_error *err)
 	const int process = (int)syscall(SYS_pidfd_open, pid, 0); /* readable once the process has exited */
 	if (process < 0)
 		return refuse(pid, err);
-	const int maps = open_maps(pid);
-	const int status = maps >= 0 && kill(pid, SIGUSR2) == 0 ? await_next(pid, process, maps, data, err)
+	const int notices = notice_listen(pid), maps = open_maps(pid);
+	const int status = maps >= 0 && kill(pid, SIGUSR2) == 0 ? await_next(pid, process, maps, notices, data, err)
 	                                                        : refuse(pid, err);
+	if (notices >= 0)
+		close(notices);
 	if (maps >= 0)
 		close(maps);
 	close(process);

@@ -8,12 +8,14 @@
 struct clog_error;
 
 #define RELOAD_WAIT_S 60 /* time for the running clogd to run its check and finish its requests */
+#define RELOAD_DRAIN_S 5 /* the same if lines of `buffered` cannot be appended: enough for an election */
 
 /* Adopts the environment and working directory of another process of the same user, and returns its arguments, which
  * are never freed. Errors come with a message. */
 int reload_imitate(pid_t pid, int *argc, char ***argv, struct clog_error *err);
 /* Sends SIGUSR2, and waits until the process has executed the new program, which has passed its checks and locked the
- * data folder. Returns -ESRCH if it exits instead, or -ETIMEDOUT after RELOAD_WAIT_S; each with a message. */
+ * data folder. Returns -ESRCH if it exits instead, -EBUSY if it cannot drain `buffered`, or -ETIMEDOUT after
+ * RELOAD_WAIT_S; each with a message. */
 int reload_replace(pid_t pid, const char *data, struct clog_error *err);
 
 #endif

@@ -2,6 +2,7 @@
 
 #include "base/error/error.h"
 #include "base/observe/observe.h"
+#include "cmd/lifecycle/notice.h"
 #include "cmd/lifecycle/notify.h"
 #include "cmd/options/process.h"
 
@@ -151,6 +152,8 @@ void handover_save_leases(struct handover *handover)
 
 /* ---- Handing over to the next process ---- */
 
+#define POSTPONED "the reload is postponed so that pending writes do not fail; "
+
 struct handover_check {
 	uv_process_t process;
 	struct handover *handover; /* NULL: the check was cancelled */
@@ -230,12 +233,44 @@ void handover_check(struct handover *handover, struct uv_loop_s *loop, void (*ac
 		refuse(handover, uv_strerror(rc));
 }
 
-void handover_postpone(struct handover *handover)
+static int find_obstacle(struct fs *const *mounts, size_t count, struct clog_error *err)
 {
+	int rc = 0;
+	for (size_t i = 0; i < count && rc == 0; i++)
+		rc = mounts[i] != NULL ? fs_obstacle(mounts[i], err) : 0;
+	return rc;
+}
+
+bool handover_drain(struct handover *handover, struct fs *const *mounts, size_t count, void (*accepted)(void *arg),
+                    void *arg)
+{
+	struct clog_error err = {0};
+	char reason[sizeof err.text + sizeof POSTPONED];
+	const int obstacle = find_obstacle(mounts, count, &err);
+	bool is_drained = obstacle == 0;
+	for (size_t i = 0; i < count; i++) {
+		if (mounts[i] != NULL && obstacle != 0)
+			fs_resume(mounts[i]);
+		else if (mounts[i] != NULL && !fs_drain(mounts[i], accepted, arg))
+			is_drained = false;
+	}
+	if (obstacle == 0)
+		return is_drained;
 	handover->postponed = true;
-	observe_event(OBSERVE_WARNING, "handover_postponed",
-	              OBSERVE_TEXT("reason", "the reload is postponed so that pending writes do not fail; they are "
-	                                     "waiting for the cluster to become available"));
+	snprintf(reason, sizeof reason, POSTPONED "%s", err.text);
+	observe_event(OBSERVE_WARNING, "handover_postponed", OBSERVE_TEXT("reason", reason));
+	return false;
+}
+
+bool handover_is_due(const struct handover *handover, struct fs *const *mounts, size_t count)
+{
+	struct clog_error err = {0};
+	if (!handover->postponed)
+		return false;
+	const int obstacle = find_obstacle(mounts, count, &err);
+	if (obstacle == -EBUSY)
+		notice_send(err.text);
+	return obstacle == 0;
 }
 
 void handover_cancel(struct handover *handover)

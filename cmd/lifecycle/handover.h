@@ -1,7 +1,7 @@
 /* handover: replaces a running clogd or clog mount by a new program, while its mounts stay in use.
  *
- * On SIGUSR2 the process first has the binary that is now at its path check the options. It then shuts down as on
- * SIGTERM, but leaves the mounts, and executes that binary. The mounts' descriptors are passed by systemd's protocol
+ * On SIGUSR2 the process first has the binary that is now at its path check the options. It drains `buffered`, shuts
+ * down as on SIGTERM, but leaves the mounts, and executes that binary. The mounts' descriptors are passed by systemd's protocol
  * (sd_listen_fds(3)), so they can come from the old process or from systemd. A shared 64-bit *word* goes with them, so
  * that the next process cannot contradict anything that the mounts have shown. It holds the last entry that a member
  * has applied (cluster_host.applied), or the id of a client's cluster.
@@ -56,8 +56,13 @@ void handover_save_leases(struct handover *handover);
 /* Runs the binary at this program's path with --check, unless a check is already running. If it accepts the options,
  * calls accepted(arg) on the loop. Otherwise logs the event handover_refused; the reason is on stderr. */
 void handover_check(struct handover *handover, struct uv_loop_s *loop, void (*accepted)(void *arg), void *arg);
-/* Records and logs that an accepted hand-over must wait until the cluster is available again (fs_awaits_outage_end). */
-void handover_postpone(struct handover *handover);
+/* Call from accepted(): returns true if the mounts can be left now without a loss. Otherwise accepted(arg) is called
+ * again in a moment, or the hand-over is postponed with an event, and the mounts serve on. NULL stands for no mount. */
+bool handover_drain(struct handover *handover, struct fs *const *mounts, size_t count, void (*accepted)(void *arg),
+                    void *arg);
+/* Call about once a second: whether a postponed hand-over can now begin again, with handover_check. While lines of
+ * `buffered` hold it up, tells `clogd --reload` the cause (notice.h). */
+bool handover_is_due(const struct handover *handover, struct fs *const *mounts, size_t count);
 /* Kills a running check, without a callback or an event. */
 void handover_cancel(struct handover *handover);
 /* The first stores copies of a mount's descriptors in systemd, for the process that it starts if this one crashes. The

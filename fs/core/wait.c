@@ -140,7 +140,7 @@ static void watch(struct timer *timer)
 	struct fs *const fs = CONTAINER_OF(timer, struct fs, waits.watch);
 	struct waits *const waits = &fs->waits;
 	const uint64_t now_ms = uv_now(fs->timers.loop);
-	const bool is_deaf = fs->stalled || fs->leaving;
+	const bool is_deaf = fs->stalled || fs->leaving || fs->paused;
 	uint32_t count = 0, checks = 0;
 	for (struct wait *wait = walk(waits, true); wait != NULL; wait = walk(waits, false)) {
 		if (wait->req == NULL || (wait->any_signal && !is_deaf))

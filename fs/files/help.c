@@ -8,6 +8,8 @@ const char help_of_mount[] =
 	"Each log is a folder. Create one with mkdir at the top of the mount; the default log is 'log'.\n"
 	"  append        each write appends one record and returns once a majority has stored it\n"
 	"  lines         each line written appends one record\n"
+	"  buffered      like lines, but for daemons: a write returns at once, and is only in memory. A crash can\n"
+	"                lose lines until fsync or the writer's close has succeeded\n"
 	"  due/TIME      like append, but workers do not get the record until TIME, such as due/10m\n"
 	"  records/N     the record at offset N\n"
 	"  stream        all records, concatenated; for grep, less and tail -f\n"

@@ -87,21 +87,13 @@ static void finish(struct handle *handle)
 	free(((struct lines_handle *)handle)->carry.bytes);
 }
 
-/* What the next process gets, with the carry's bytes after it. */
-struct saved {
-	uint64_t untold_size;
-	int32_t untold;
-	uint16_t goes_on, dropping;
-};
-FORMAT(saved, 16, AT(untold_size, 0) && AT(untold, 8) && AT(goes_on, 12) && AT(dropping, 14));
-
 static int save(struct handle *handle)
 {
 	const struct lines_handle *lines = (const struct lines_handle *)handle;
-	const struct saved saved = {.untold_size = lines->untold_size,
-	                            .untold = lines->untold,
-	                            .goes_on = lines->goes_on,
-	                            .dropping = lines->carry.dropping};
+	const struct keep_lines saved = {.untold_size = lines->untold_size,
+	                                 .untold = lines->untold,
+	                                 .goes_on = lines->goes_on,
+	                                 .dropping = lines->carry.dropping};
 	const int rc = handle_add(handle, &saved, sizeof saved);
 	return rc != 0 ? rc : handle_add(handle, lines->carry.bytes, lines->carry.size);
 }
@@ -109,7 +101,7 @@ static int save(struct handle *handle)
 static int load(struct handle *handle, const char *bytes, size_t size)
 {
 	struct lines_handle *lines = (struct lines_handle *)handle;
-	struct saved saved;
+	struct keep_lines saved;
 	lines->lost = bytes == NULL && handle->kept->dirty;
 	lines->carry.writer = handle->kept->value;
 	if (bytes == NULL)
@@ -248,6 +240,16 @@ static void take_back(struct lines_handle *handle, struct lines_request *request
 		fail_rest(handle, request->size, status);
 }
 
+static void warn_unfinished(const struct handle *handle)
+{
+	char path[FS_PATH_SIZE];
+	const uint32_t log = node_log(&handle->fs->keep, handle->kept->node);
+	logs_path(handle->fs, handle->kept->node, path);
+	refusals_warn(&handle->fs->refusals, handle->opener.uid, node_in(log, NODE_LINES, 0), path,
+	              "stored a line without its newline, so 'stream' joins it to the next record; 'buffered' adds the "
+	              "newline");
+}
+
 static void answered(struct submit *submit, fuse_req_t req, int status)
 {
 	struct lines_request *request = (struct lines_request *)submit;
@@ -256,6 +258,8 @@ static void answered(struct submit *submit, fuse_req_t req, int status)
 		acknowledgement_set(&handle->handle, "%" PRIu64 " %" PRIu32 "\n", submit->append.first_offset,
 		                    submit->append.count);
 		handle->goes_on = request->size > SERVICE_RECORD_SIZE_MAX;
+		if (request->size == 0)
+			warn_unfinished(&handle->handle);
 	} else {
 		take_back(handle, request, status);
 	}

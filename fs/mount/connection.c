@@ -213,6 +213,7 @@ void connection_end(struct fs *fs)
 /* ---- Hand-over to the next process ---- */
 
 static const struct handle_type *const handle_types[] = {&handle_append,
+                                                         &handle_buffered,
                                                          &handle_lines,
                                                          &handle_claim,
                                                          &handle_reader,
@@ -302,6 +303,7 @@ void connection_resume(struct fs *fs)
 {
 	locks_resume(fs);
 	job_resume(fs);
+	buffered_resume(fs);
 	if (!fs->keep.head->sends_flock)
 		observe_event(OBSERVE_WARNING, "mount_without_flock", OBSERVE_TEXT("folder", fs->folder.path),
 		              OBSERVE_TEXT("advice", service_mount_cause_advice(SERVICE_MOUNT_OLD_MOUNT)));

@@ -61,6 +61,26 @@ struct acknowledgement {
 };
 FORMAT(acknowledgement, 56, AT(text, 0) && AT(size, 36) && AT(cursor, 40) && AT(before, 44) && AT(answered, 48));
 
+/* What a clean exit saves of an open `lines` or `buffered`. The bytes of the unfinished line follow it. */
+struct keep_lines {
+	uint64_t untold_size;
+	int32_t untold;
+	uint16_t goes_on, dropping;
+};
+FORMAT(keep_lines, 16, AT(untold_size, 0) && AT(untold, 8) && AT(goes_on, 12) && AT(dropping, 14));
+
+/* An open `buffered`. 0.6.0 serves it as `lines`, and writes the text of an acknowledgement over the first 32 bytes. */
+struct keep_buffered {
+	uint64_t lines; /* that a crash would lose, an unfinished one included */
+	char unused[24];
+	bool has_lost;    /* no fsync or close may succeed any more */
+	bool is_mid_line; /* the last write did not end in a newline */
+	bool is_denied;   /* the last batch was refused for good. Until one succeeds, each write waits for its own */
+	bool is_released; /* only its queued lines keep the slot */
+};
+FORMAT(keep_buffered, 40,
+       AT(lines, 0) && AT(has_lost, 32) && AT(is_mid_line, 33) && AT(is_denied, 34) && AT(is_released, 35));
+
 /* The position of an open readers/NAME/follow. */
 struct keep_reader {
 	uint64_t token, grant; /* of its lease on the reader (service_hold); the offsets are valid for this grant */
@@ -147,7 +167,7 @@ FORMAT(keep_key, 24,
 struct keep_file {
 	uint32_t type; /* enum handle_kind; 0: the slot is free, or `dirty` has a tag such as KEEP_STREAM */
 	union {
-		/* lines: a line is unfinished; claim: it was written to; draft: some text is not applied */
+		/* lines, buffered: a crash would lose bytes; claim: it was written to; draft: some text is not applied */
 		uint32_t dirty;
 		uint32_t pid; /* of the process that opened a reader's follow, take or pending */
 	};
@@ -166,6 +186,7 @@ struct keep_file {
 	};
 	union {
 		struct acknowledgement acknowledgement;
+		struct keep_buffered buffered;
 		struct keep_reader reader;
 		struct keep_job job;
 		struct keep_shift shift;

@@ -32,6 +32,7 @@
 
 /* Requests that are taken from the kernel before the loop turns to others, however quick they are. */
 #define REQUESTS_A_TURN 256
+#define DRAIN_LOOK_MS 2U /* between two calls of fs_drain's callback */
 
 static void closed(uv_handle_t *poll);
 
@@ -56,7 +57,7 @@ static void close_session(struct fs *fs)
 static void serve(struct fs *fs)
 {
 	uint32_t served = 0;
-	while (served < REQUESTS_A_TURN && !fs->stalled && !fs->over && turn_has_time()) {
+	while (served < REQUESTS_A_TURN && !fs->stalled && !fs->paused && !fs->over && turn_has_time()) {
 		int rc = fuse_session_receive_buf(fs->session, &fs->request);
 		if (rc == -EINTR)
 			continue;
@@ -121,6 +122,7 @@ static void release(struct fs *fs)
 	movers_clear(fs);
 	acl_forget(fs);
 	keep_close(&fs->keep);
+	buffered_finish(fs);
 	parts_finish(fs);
 	mapped_finish(fs);
 	stream_finish(fs);
@@ -171,11 +173,37 @@ static void closed(uv_handle_t *poll)
 	done(arg);
 }
 
+static void look_again(struct timer *timer)
+{
+	struct fs *fs = CONTAINER_OF(timer, struct fs, pause);
+	fs->drain_again(fs->done_arg);
+}
+
+bool fs_drain(struct fs *fs, void (*again)(void *arg), void *arg)
+{
+	assert(!fs->draining && !fs->leaving);
+	fs->paused = true;
+	fs->drain_again = again;
+	fs->done_arg = arg;
+	uv_poll_stop(&fs->poll);
+	timer_set(&fs->timers, &fs->pause, uv_now(fs->timers.loop) + DRAIN_LOOK_MS, look_again);
+	return fs->buffered.queued_count == 0;
+}
+
+void fs_resume(struct fs *fs)
+{
+	timer_stop(&fs->timers, &fs->pause);
+	if (fs->paused && !fs->stalled && !fs->over)
+		uv_poll_start(&fs->poll, UV_READABLE, polled);
+	fs->paused = false;
+}
+
 void fs_leave(struct fs *fs, void (*done)(void *arg, const struct fs_left *left), void *arg)
 {
 	assert(!fs->draining && !fs->leaving);
 	fs->done_leaving = done;
 	fs->done_arg = arg;
+	fs_resume(fs);
 	fs->leaving = true;
 	uv_poll_stop(&fs->poll);
 	turn_cancel(&fs->serving);
@@ -188,10 +216,13 @@ void fs_unmount(struct fs *fs, void (*done)(void *arg), void *arg)
 	assert(!fs->draining);
 	fs->done = done;
 	fs->done_arg = arg;
+	fs_resume(fs);
 	keys_drain(fs);
+	buffered_end_all(fs);
 	fs->draining = true;
 	submit_hurry(fs);
 	defer_retry(fs); /* to be refused */
+	defer_retry_buffered(fs);
 	waits_drain(fs);
 	follow_wake_all(fs);
 	job_drain(fs);
@@ -261,6 +292,7 @@ int fs_mount(struct fs **fs_out, struct uv_loop_s *loop, struct service *service
 	fs->timers.loop = loop;
 	pools_init(fs, options);
 	waits_init(fs);
+	buffered_init(fs);
 	TAILQ_INIT(&fs->deferred);
 	TAILQ_INIT(&fs->lates);
 	TAILQ_INIT(&fs->followers);

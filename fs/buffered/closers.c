@@ -1,0 +1,60 @@
+#include "fs/buffered/private.h"
+
+#include <sys/param.h>
+
+struct closer {
+	uint64_t owner;
+	uint64_t end; /* the position after its last write */
+	bool gave_up;
+};
+
+static size_t count_of(const struct closers *closers)
+{
+	return closers->list.size / sizeof(struct closer);
+}
+
+static struct closer *find(const struct closers *closers, uint64_t owner)
+{
+	struct closer *const list = closers->list.data;
+	for (size_t i = 0; i < count_of(closers); i++)
+		if (list[i].owner == owner)
+			return &list[i];
+	return NULL;
+}
+
+void closers_wrote(struct closers *closers, uint64_t owner, uint64_t end)
+{
+	const struct closer closer = {.owner = owner, .end = end};
+	struct closer *const known = find(closers, owner);
+	if (known != NULL)
+		*known = closer;
+	else if (owner == 0 || count_of(closers) == CLOSERS_MAX ||
+	         buffer_add(&closers->list, &closer, sizeof closer) != 0)
+		closers->unknown_end = end;
+}
+
+uint64_t closers_end(const struct closers *closers, uint64_t owner, bool *gave_up)
+{
+	const struct closer *const known = find(closers, owner);
+	*gave_up = known != NULL && known->gave_up;
+	return MAX(known != NULL ? known->end : 0, closers->unknown_end);
+}
+
+void closers_give_up(struct closers *closers, uint64_t owner)
+{
+	struct closer *const known = find(closers, owner);
+	if (known != NULL)
+		known->gave_up = true;
+}
+
+void closers_trim(struct closers *closers, uint64_t begin)
+{
+	struct closer *const list = closers->list.data;
+	size_t kept = 0;
+	for (size_t i = 0; i < count_of(closers); i++)
+		if (list[i].end > begin)
+			list[kept++] = list[i];
+	closers->list.size = kept * sizeof *list;
+	if (kept == 0)
+		buffer_finish(&closers->list);
+}
