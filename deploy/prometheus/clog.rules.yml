@@ -67,6 +67,24 @@ groups:
             been appended.
           manual: docs/reference/errors.md
 
+      - alert: ClogBufferedLinesWait
+        expr: clog_buffered_age_seconds > 30
+        labels: {severity: critical}
+        annotations:
+          summary: "Lines have waited {{ $value | humanizeDuration }} in the memory of {{ $labels.instance }}"
+          description: >-
+            Programs have written them to `buffered`, and the cluster cannot store them: it has no majority, or a disk
+            or a log is full. Do not stop this member, because that would lose them. `clog status` shows how many wait.
+          manual: docs/reference/mount.md#buffered
+
+      - alert: ClogBufferedLinesLost
+        expr: increase(clog_buffered_lost_total[10m]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} may have lost lines that were written to `buffered`"
+          description: The event `buffered_lost` names the log and the cause.
+          manual: docs/reference/mount.md#buffered
+
       - alert: ClogAppendsSlow
         expr: >-
           histogram_quantile(0.99, sum by (cluster, instance, le) (rate(clog_append_seconds_bucket[5m]))) > 0.25

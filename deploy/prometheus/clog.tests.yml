@@ -101,6 +101,23 @@ tests:
             value: 1
       - {expr: ALERTS, eval_time: 2m, exp_samples: []}
 
+  - name: lines wait in buffered, and then are lost
+    interval: 10s
+    input_series:
+      - {series: 'clog_buffered_age_seconds{cluster="c", instance="n1"}', values: 0 10 20 30 40 0x90}
+      - {series: 'clog_buffered_lost_total{cluster="c", instance="n1"}', values: 0x4 7x90}
+    promql_expr_test:
+      - {expr: ALERTS, eval_time: 30s, exp_samples: []}
+      - expr: ALERTS
+        eval_time: 40s
+        exp_samples:
+          - {labels: 'ALERTS{alertname="ClogBufferedLinesWait", alertstate="firing", cluster="c", instance="n1", severity="critical"}', value: 1}
+      - expr: ALERTS
+        eval_time: 1m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="ClogBufferedLinesLost", alertstate="firing", cluster="c", instance="n1", severity="warning"}', value: 1}
+      - {expr: ALERTS, eval_time: 12m, exp_samples: []}
+
   - name: one append in ten takes half a second
     interval: 10s
     input_series:

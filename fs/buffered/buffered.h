@@ -18,7 +18,7 @@
  *     requests.c    the file's operations, and its state in a hand-over
  *     backlog.c     all open files with queued lines: their metrics, and whether they put a hand-over off
  *
- * May use: core/, files/, and mount/keep.c. */
+ * May use: core/ and files/. */
 #ifndef CLOG_FS_BUFFERED_BUFFERED_H
 #define CLOG_FS_BUFFERED_BUFFERED_H
 
@@ -43,6 +43,7 @@ struct buffered_mount {
 	uint32_t queued_count;            /* open files that have lines */
 	uint32_t refused_count;           /* those of them whose last batch was refused */
 	struct timer report;              /* updates the metrics while there are any */
+	struct timer room;                /* retries the writes that wait, once for all batches that have ended */
 	struct observe_limit told;        /* of events about the further losses of open files */
 };
 

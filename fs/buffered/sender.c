@@ -168,6 +168,11 @@ static void drop(struct buffered *file, int status)
 		line_queue_pop(queue, &file->batch);
 }
 
+static void offer_room(struct timer *timer)
+{
+	defer_retry_buffered(CONTAINER_OF(timer, struct fs, buffered.room));
+}
+
 /* Acts on the outcome of a batch, or of the attempt to send one. */
 static void conclude(struct buffered *file, int status)
 {
@@ -185,7 +190,8 @@ static void conclude(struct buffered *file, int status)
 	closers_trim(&file->closers, file->queue.begin);
 	sender_note(file);
 	answer_waiters(file, status);
-	defer_retry_buffered(fs);
+	if (!TAILQ_EMPTY(&fs->deferred))
+		timer_set(&fs->timers, &fs->buffered.room, 0, offer_room);
 	if (file->queue.count == 0)
 		end_hold(file);
 	else if (keeps)

@@ -187,7 +187,7 @@ bool fs_drain(struct fs *fs, void (*again)(void *arg), void *arg)
 	fs->done_arg = arg;
 	uv_poll_stop(&fs->poll);
 	timer_set(&fs->timers, &fs->pause, uv_now(fs->timers.loop) + DRAIN_LOOK_MS, look_again);
-	return fs->buffered.queued_count == 0;
+	return fs->buffered.queued_count == 0 && !timer_is_set(&fs->buffered.room);
 }
 
 void fs_resume(struct fs *fs)

@@ -67,6 +67,8 @@ LIMITS = {
     "A mount": {
         "mounts": "CONFIG_MOUNTS_MAX",
         "writes waiting": "WAIT_WRITES_MAX WAIT_WRITES_SIZE_MAX WAIT_WRITES_SIZE_MAX*WAIT_OUTAGE_FACTOR",
+        "lines queued": "BUFFERED_WINDOW_SIZE BUFFERED_POOL_SIZE",
+        "processes that": "CLOSERS_MAX",
         "files open": "KEEP_FILES_MAX",
         "open `stream`": "STREAM_OPENS_MAX",
         "copies of": "MAPPED_SIZE_MAX MAPPED_FILES_MAX",
@@ -167,6 +169,7 @@ LIMITS = {
                                 "RPC_INPUT_SIZE_MAX*5>>25 SERVICE_REQUESTS_SIZE*3/2/SERVICE_RESERVE_PARTS/2**20",
         "appends": "CLUSTER_QUEUE_SIZE_MAX>>20 CLUSTER_QUEUE_SIZE_MAX*5>>25",
         "writes": "WAIT_WRITES_SIZE_MAX>>20 WAIT_PARKED_SIZE_MAX>>20",
+        "lines": "BUFFERED_POOL_SIZE>>20 BUFFERED_POOL_SIZE*5>>25",
         "entries": "FLOW_WINDOW_SIZE>>20",
         "clients' sessions": "DEDUP_SIZE_MAX>>20",
         "indexes": "LOG_POOL_SIZE_DEFAULT>>20",

@@ -19,7 +19,8 @@ static void an_id_gives_back_its_kind_and_number(void **state)
 	for (enum node_kind kind = NODE_ROOT; kind < NODE_KIND_COUNT; kind++)
 		for (size_t i = 0; i < sizeof numbers / sizeof numbers[0]; i++) {
 			uint64_t id = node_id(kind, numbers[i]);
-			assert_int_equal(node_kind(id), kind);
+			assert_int_equal(node_kind(id),
+			                 kind == NODE_LINES && numbers[i] == NODE_NUMBER_MAX ? NODE_BUFFERED : kind);
 			assert_true(node_number(id) == numbers[i]);
 		}
 }
@@ -123,7 +124,7 @@ static void each_kind_has_the_operations_that_its_mode_promises(void **state)
 }
 
 /* A kind that skips a check of rights needs its own, and a test of that in tests/system/. */
-static void only_keys_jobs_and_drafts_skip_checks_of_rights(void **state)
+static void only_keys_jobs_drafts_and_buffered_skip_checks_of_rights(void **state)
 {
 	const unsigned others = FILE_SKIPS_ONCE_AT_CREATE | FILE_SKIPS_ONCE_AT_WRITE | FILE_SKIPS_ONCE_AT_END |
 	                        FILE_SKIPS_CUT_AT_WRITE;
@@ -134,7 +135,8 @@ static void only_keys_jobs_and_drafts_skip_checks_of_rights(void **state)
 			assert_int_equal(file_table[node_type(kind)->ops]->skips, FILE_SKIPS_RIGHT_AT_CREATE);
 		else if (node_type(kind)->mode != 0 && kind != NODE_KEY)
 			assert_int_equal(file_table[node_type(kind)->ops]->skips & ~others,
-			                 is_job || draft_is(kind) ? FILE_SKIPS_OPENER_AT_END : 0);
+			                 is_job || draft_is(kind) || kind == NODE_BUFFERED ? FILE_SKIPS_OPENER_AT_END
+			                                                                   : 0);
 	}
 }
 
@@ -206,6 +208,26 @@ static void extended_kinds_have_any_log_and_reader_and_a_code_that_no_release_us
 	keep_close(&keep);
 }
 
+static void buffered_has_the_code_of_lines_and_an_id_that_lines_never_gets(void **state)
+{
+	(void)state;
+	static const uint64_t counts[] = {0, 1, (1U << 24) - 1, UINT64_C(1) << 36, UINT64_C(1) << 55};
+	static const uint32_t logs[] = {0, 1, UINT32_MAX};
+	struct keep keep;
+	uint64_t id;
+	assert_int_equal(keep_create(&keep), 0);
+	for (size_t l = 0; l < sizeof logs / sizeof logs[0]; l++)
+		for (size_t c = 0; c < sizeof counts / sizeof counts[0]; c++) {
+			assert_int_equal(node_buffered(&keep, logs[l], counts[c], &id), 0);
+			assert_int_equal(id % 64, NODE_LINES);
+			assert_int_equal(node_kind(id), NODE_BUFFERED);
+			assert_int_equal(node_log(&keep, id), logs[l]);
+			assert_int_equal(node_log_ino(&keep, id), node_log_ino(&keep, node_in(logs[l], NODE_BUFFERED, 0)));
+			assert_int_equal(node_kind(node_in(logs[l], NODE_LINES, counts[c])), NODE_LINES);
+		}
+	keep_close(&keep);
+}
+
 static void inode_numbers_differ_and_fit_a_double(void **state)
 {
 	(void)state;
@@ -259,9 +281,10 @@ int main(void)
 		cmocka_unit_test(flags_keep_their_released_kinds),
 		cmocka_unit_test(what_may_be_written_is_known),
 		cmocka_unit_test(each_kind_has_the_operations_that_its_mode_promises),
-		cmocka_unit_test(only_keys_jobs_and_drafts_skip_checks_of_rights),
+		cmocka_unit_test(only_keys_jobs_drafts_and_buffered_skip_checks_of_rights),
 		cmocka_unit_test(an_id_of_any_log_and_number_means_the_same_to_the_next_process),
 		cmocka_unit_test(extended_kinds_have_any_log_and_reader_and_a_code_that_no_release_uses),
+		cmocka_unit_test(buffered_has_the_code_of_lines_and_an_id_that_lines_never_gets),
 		cmocka_unit_test(inode_numbers_differ_and_fit_a_double),
 		cmocka_unit_test(past_the_last_window_only_new_ones_are_refused),
 	};

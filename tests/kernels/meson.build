@@ -30,6 +30,8 @@ before_6_6 = [
 ]
 # From 6.9 on a mount outlives a crash. Both sides run, since this machine's kernel shows only one.
 crashes = [
+  ['buffered', ['AtAMember.test_a_crash_spoils_only_the_files_that_had_something_to_lose']],
+  ['buffered_outages', ['AtAMember.test_a_write_that_waits_goes_on_after_a_crash']],
   ['handover', ['Crash']],
   ['mount_locks', ['OtherFiles.test_they_outlast_a_crash', 'InACluster.test_a_lock_outlasts_a_crash_of_its_member']],
   ['mount_mapped', ['Mapped.test_after_a_crash_it_has_the_pages_that_are_kept']],
@@ -44,6 +46,8 @@ crashes = [
 ]
 # These expect the same of all kernels, but rely on their page cache, inotify, locks, signals or /proc. They run on the oldest.
 oldest = [
+  ['buffered', ['Lines', 'AtAMember.test_a_producer_rotates_without_effect']],
+  ['buffered_outages', ['Outages.test_writes_go_on_to_the_window_and_only_writers_wait']],
   ['first_use', [], 'unit'],
   ['handover', ['Programs']],
   ['interrupts', [], 'unit'],

@@ -160,6 +160,8 @@ folders = {
   },
   'mount': {
     'admin': 120,
+    'buffered': 120,
+    'buffered_outages': 180,
     'callers': 120,
     'first_use': 120,
     'following': 120,

@@ -103,6 +103,27 @@ class HandOvers(from_050.Level5, from_040.From040):
         self.assertEqual(got + self.shell("cat mnt/log/stream mnt/jobs/readers/crew/offset"),
                          b"b1\nc3\na4\nd5\nxxx\n2\n")
 
+    def assert_buffered_goes_back_as_lines(self, mount, change):
+        """In the default log and in another, beside a `lines` that the old version has opened."""
+        os.mkdir(mount + "/web")
+        lines = self.enterContext(open(mount + "/web/lines", "ab", buffering=0))
+        change(NEW)
+        files = [self.enterContext(open(f"{mount}/{log}/buffered", "ab", buffering=0)) for log in ("log", "web")]
+        for version, text in (OLD, b"one\ntw"), (NEW, b"o\nthr"), (None, b"ee"):
+            for file in files:
+                file.write(text)
+            if version:
+                change(version)
+        for file in files:
+            os.fsync(file.fileno())
+        lines.write(b"piece")
+        os.fsync(lines.fileno())
+        self.assertEqual(self.shell("cat mnt/log/stream mnt/web/stream"), b"one\ntwo\nthree\n" * 2 + b"piece")
+
+    def test_a_members_buffered_goes_back_as_lines(self):
+        self.start(OLD)
+        self.assert_buffered_goes_back_as_lines(self.mount, self.change)
+
     def test_a_members_open_files_go_both_ways(self):
         self.start(OLD)
         self.assert_files_go_both_ways(self.mount, self.change)

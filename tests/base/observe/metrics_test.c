@@ -69,6 +69,7 @@ static void counters_begin_at_zero_and_add_up(void **state)
 		[OBSERVE_SKIPPED_RECORDS] = "clog_skipped_records_total",
 		[OBSERVE_ELECTIONS] = "clog_elections_total",
 		[OBSERVE_LEADER_CHANGES] = "clog_leader_changes_total",
+		[OBSERVE_BUFFERED_LOST] = "clog_buffered_lost_total",
 		[OBSERVE_TURNS] = "clog_turns_total",
 		[OBSERVE_LONG_TURNS] = "clog_long_turns_total",
 		[OBSERVE_LOST_SPANS] = "clog_lost_spans_total",

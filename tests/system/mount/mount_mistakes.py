@@ -23,6 +23,8 @@ MISTAKES = [
     ("mkdir orders/eu", "orders/eu: cannot create a folder here; .*at the top", ""),
     ("mv orders sales", "orders: cannot rename a log; .*'cat OLD/stream > NEW/lines'",
      "mkdir sales; cat orders/stream > sales/lines; cmp orders/stream sales/stream"),
+    ("mv orders/lines orders/lines.1", "orders/lines: cannot rename this file; .*use 'buffered'",
+     "mv orders/buffered orders/buffered.1"),
     ("rm sales/stream", "sales/stream: a log's own files .*for good, run 'cat next > first'", ""),
     ("rmdir sales", "sales: the log is not empty; .*for good", "(cd sales; cat next > first); rmdir sales"),
     ("rmdir status", "status: this is a fixed part", ""),
