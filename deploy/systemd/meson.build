@@ -9,7 +9,7 @@ endforeach
 install_data('mount.fuse.clog', install_dir: get_option('sbindir'), install_mode: 'rwxr-xr-x')
 install_data('sysusers.conf', rename: 'clog.conf', install_dir: systemd_dir / 'sysusers.d')
 install_data('tmpfiles.conf', rename: 'clog.conf', install_dir: systemd_dir / 'tmpfiles.d')
-install_data('clogd.yaml', 'mount.conf', 'without-mount.conf', install_dir: examples_dir)
+install_data('after-clog.conf', 'clogd.yaml', 'mount.conf', 'without-mount.conf', install_dir: examples_dir)
 
 # The licences, of clog and of libraft, which is linked into it.
 install_data('../../LICENSE', '../../NOTICE', '../licenses/LGPL-3', '../licenses/GPL-3', install_dir: manual_dir)

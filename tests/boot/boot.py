@@ -1,13 +1,13 @@
-"""The units and the lines of fstab that the manual shows, under a real systemd. dev/boot runs this."""
+"""The units, the drop-in and the lines of fstab that the manual shows, under a real systemd. dev/boot runs this."""
 
 import re
 import sys
 import unittest
 
 from machine import ROOT, Container, Emulated, set_apart
-from pages import text
+from pages import blocks, text
 
-CLUSTER, WORKERS = "docs/operate/cluster.md", "docs/reference/workers.md"
+CLUSTER, READING, WORKERS = "docs/operate/cluster.md", "docs/guide/reading.md", "docs/reference/workers.md"
 
 
 def fenced(page, language, word):
@@ -225,6 +225,151 @@ class Worker(Container):
             await grep -qx 2 $reader/offset
             systemctl stop resize@1
             same "$(property resize@1 Result)" success""")
+
+
+class DropIn(Container):
+    """after-clog.conf, with Debian's own units of nginx as the daemon and of rsyslog as the shipper."""
+
+    NGINX = """user nobody nogroup; pid /run/nginx.pid; error_log stderr; events {}
+        http { log_format path $uri; access_log /mnt/clog/web/lines path; server { listen 80; return 204; } }"""
+    RSYSLOG = """global(workDirectory="/var/spool")
+        template(name="line" type="string" string="%msg%\\n")
+        if $syslogtag == "clog" then action(type="omfile" file="/shipped" template="line")
+        """
+    SANDBOXED = """[Service]
+        DynamicUser=yes
+        SupplementaryGroups=clog
+        ReadWritePaths=/mnt/clog
+        PrivateNetwork=yes
+        PrivateDevices=yes
+        SystemCallFilter=@system-service
+        ExecStart=/bin/sh -c 'echo /sandboxed >> /mnt/clog/web/lines && exec tail -f /dev/null'
+        """
+    MEMBER = r"""
+        printf 'data: /var/lib/clog\nmount: /mnt/clog\nallow-other: yes\nmode: 660\nname: n1\npeer: 127.0.0.1:7401\n' \
+          > /etc/clog/clogd.yaml
+        systemctl enable --now clogd
+        mkdir /mnt/clog/web
+        """
+    FUNCTIONS = r"""
+        get() { curl -fsS -m $patience_s "http://127.0.0.1$1"; }
+        shipped() { await grep -qsx "${@: -1}" /shipped; same "$(cat /shipped)" "$(printf '%s\n' "$@")"; }
+        runs() { property nginx InvocationID; property rsyslog InvocationID; }
+        waits() { [ "$(property $1 SubState)" = condition ]; }
+        others() { for n in 2 3; do
+          systemd-run -u n$n clogd --data /var/n$n --name n$n --peer 127.0.0.1:740$n --join 127.0.0.1:7401; done; }
+        """
+
+    def setUp(self):
+        super().setUp()
+        self.write("etc/nginx/nginx.conf", self.NGINX)
+        for folder in ("var/lib/nginx", "var/log/nginx"):
+            (self.root / folder).mkdir(parents=True)
+        self.write("etc/rsyslog.conf", fenced(READING, "text", "imfile") + self.RSYSLOG)
+        self.write("etc/systemd/system/app.service", self.SANDBOXED)
+        (_, recipe), = blocks(CLUSTER, "Units that use the mount")
+        self.boot("\n".join(recipe.replace("nginx", unit) for unit in ("nginx", "rsyslog", "app")) + f"""
+            sed -i '/^Environment=/c {fenced(READING, "ini", "CLOG_WAIT_FOR").strip()}' \\
+              /etc/systemd/system/rsyslog.service.d/after-clog.conf""")
+
+    def boot(self, script):
+        super().boot(self.FUNCTIONS + script)
+
+    def test_after_a_power_cut_the_daemon_starts_at_once_and_the_shipper_waits_for_a_majority(self):
+        self.boot(self.MEMBER + """
+            voters() { [ "$(cat /mnt/clog/cluster/*/role | grep -c voter)" = 3 ]; }
+            others
+            await voters
+            systemctl enable --now nginx rsyslog
+            get /before
+            shipped /before
+            systemctl stop rsyslog  # it saves its position
+            echo /last >> /mnt/clog/web/lines
+            systemctl kill -s STOP clogd n2 n3  # before they note that this line is committed""")
+        self.boot("""
+            await is nginx active
+            await logged rsyslog 'Starting'
+            fails ls /mnt/clog/web/parts
+            waits rsyslog
+            get /without-majority
+            others
+            await is rsyslog active
+            shipped /before /last /without-majority
+            fails grep -i 'ordering cycle' <(journalctl -b)""")
+
+    def survive(self, unit, start):
+        self.boot(f"unit={unit}\n{start}" + """
+            systemctl enable --now nginx rsyslog
+            before=$(runs)
+            systemctl reload $unit
+            await logged $unit event=mount_continued
+            get /reloaded
+            shipped /reloaded
+            systemctl restart $unit
+            get /restarted
+            shipped /reloaded /restarted
+            kill -9 "$(property $unit MainPID)"
+            await logged $unit event=mount_continued 3
+            get /crashed
+            shipped /reloaded /restarted /crashed
+            same "$(runs)" "$before"
+
+            daemon=$(property nginx InvocationID) worker=$(pgrep -P "$(property nginx MainPID)")
+            systemctl stop rsyslog $unit
+            get /lost
+            systemctl start $unit rsyslog
+            systemctl reload nginx
+            await fails test -e /proc/$worker
+            get /reopened
+            shipped /reloaded /restarted /crashed /reopened
+            same "$(property nginx InvocationID)" $daemon""")
+
+    def test_they_outlive_a_reload_a_restart_and_a_crash_and_the_daemon_a_stop(self):
+        self.survive("clogd", self.MEMBER)
+
+    def test_the_same_file_serves_a_client(self):
+        self.survive("clog-mount@mnt-clog", SERVER + "systemctl start clogd $unit; mkdir /mnt/clog/web")
+
+    def test_a_sandboxed_unit_waits_for_a_stopped_member_and_does_not_start_it(self):
+        self.boot(self.MEMBER + """
+            systemctl stop clogd
+            systemctl start --no-block app nginx
+            for unit in app nginx; do await logged $unit 'waiting for clog: .*/mnt/clog/status'; done
+            is clogd inactive
+            systemctl stop nginx
+            same "$(property nginx ControlPID) $(property nginx ExecMainPID)" "0 0"
+            systemctl start clogd nginx
+            await grep -qx /sandboxed /mnt/clog/web/stream
+            systemctl stop clogd; systemctl start clogd
+            nsenter -m -t "$(property app MainPID)" sh -c 'echo /reopened >> /mnt/clog/web/lines'
+            same "$(cat /mnt/clog/web/stream)" $'/sandboxed\\n/reopened'""")
+
+    def shut_down(self, start):
+        # It holds no file open, and is slow enough for systemd to stop everything that need not wait for it.
+        self.write("etc/systemd/system/app.service", """[Service]
+            ExecStart=/bin/tail -f /dev/null
+            ExecStop=/bin/sh -c 'while systemctl list-jobs --no-legend | grep -v app.service | grep -q running; \\
+              do sleep 0.2; done; echo /goodbye >> /mnt/clog/web/lines'""")
+        self.write("etc/systemd/system/down.target", "[Unit]\nDefaultDependencies=no\n"
+                   "Requires=shutdown.target umount.target\nAfter=shutdown.target umount.target\n")
+        self.write("etc/systemd/system/script.service.d/stay.conf",
+                   "[Unit]\nDefaultDependencies=no\nAfter=basic.target\n")
+        self.boot(start + """
+            systemctl start app
+            systemctl start down.target  # a shutdown that spares this script
+            is clogd inactive""")
+        self.boot("""
+            systemctl start clogd app
+            same "$(cat /mnt/clog/web/stream)" /goodbye""")
+
+    def test_at_shutdown_a_unit_stops_before_the_member(self):
+        self.shut_down(self.MEMBER)
+
+    def test_at_shutdown_a_unit_stops_before_a_mount_from_fstab(self):
+        self.shut_down(SERVER + f"""
+            echo '{LINE}' > /etc/fstab
+            systemctl daemon-reload; systemctl start clogd mnt-clog.mount
+            mkdir /mnt/clog/web""")
 
 
 class Automount(Emulated):

@@ -119,6 +119,8 @@ class Machine(unittest.TestCase):
             unit = (source / f"{name}.in").read_text(encoding="utf-8")
             self.write(f"usr/lib/systemd/system/{name}",
                        unit.replace("@bindir@", "/usr/bin").replace("@manual@", "/usr/share/doc/clog"))
+        self.write("usr/share/doc/clog/examples/after-clog.conf",
+                   (source / "after-clog.conf").read_text(encoding="utf-8"))
         for name in ("sysusers", "tmpfiles"):
             shutil.copy(source / f"{name}.conf", self.root / f"usr/lib/{name}.d/clog.conf")
         run("systemd-sysusers", f"--root={self.root}", stderr=subprocess.DEVNULL)

@@ -26,7 +26,7 @@ def citing(top, prefix, shell):
     texts = {"clog help " + command: text for command, text in details.items() if ".md" in text}
     texts |= {command: shell(command) for command in ("clog help", "clogd --help", "clog help acl")}
     for pattern in ("share/man/man1/clog.1*", "share/man/man8/clogd.8*", "share/doc/clog/examples/clogd.yaml",
-                    "share/doc/clog/examples/mount.conf"):
+                    "share/doc/clog/examples/mount.conf", "share/doc/clog/examples/after-clog.conf"):
         path, = Path(top + prefix).glob(pattern)
         texts[pattern] = read(path)
     for unit in ("clogd.service", "clog-mount@.service", "clog-mount-settings@.service"):
