@@ -1,11 +1,11 @@
 #include "cmd/consume/consume.h"
 
-#include "base/clock/clock.h"
 #include "base/error/error.h"
 #include "client/client.h"
 #include "cmd/consume/handler.h"
 #include "cmd/consume/jobs.h"
 #include "cmd/options/init.h"
+#include "cmd/options/stop.h"
 #include "cmd/tool/clog.h"
 #include "cmd/tool/output.h"
 #include "cmd/tool/remote.h"
@@ -21,31 +21,6 @@
 #include <string.h>
 
 #define FLUSH_SIZE (48u << 10) /* flush and acknowledge the output after this many bytes */
-#define ECHO_MS 250            /* a repeat within this time is one signal, sent to both clog and its process group */
-
-static volatile sig_atomic_t stop_signal;
-
-/* Asks for a clean stop. A second signal of the same kind ends the process at once. */
-static void note_signal(int number)
-{
-	static int64_t first_ms[NSIG];
-	const int64_t now_ms = (int64_t)(clock_ns(CLOCK_MONOTONIC) / 1000000);
-	stop_signal = number;
-	if (first_ms[number] == 0)
-		first_ms[number] = now_ms;
-	if (now_ms - first_ms[number] >= ECHO_MS)
-		init_die(number);
-}
-
-static void catch_signals(void)
-{
-	static const int numbers[] = {SIGINT, SIGTERM, SIGHUP};
-	const struct sigaction action = {.sa_handler = note_signal};
-	struct sigaction before;
-	for (size_t i = 0; i < sizeof numbers / sizeof numbers[0]; i++)
-		if (sigaction(numbers[i], NULL, &before) == 0 && before.sa_handler != SIG_IGN)
-			sigaction(numbers[i], &action, NULL);
-}
 
 /* ---- Printing ---- */
 
@@ -198,7 +173,7 @@ static int consume(struct jobs_source *source)
 	if (status == CLOG_OK && source->reader.paused)
 		fprintf(stderr, "clog: the reader '%s' is paused; resume it with 'clog reader resume'\n",
 		        options->reader);
-	catch_signals();
+	stop_catch_signals();
 	if (status == CLOG_OK && source->reader.offset < source->end)
 		status = hold_or_take(source);
 	remote_close(source->remote);
