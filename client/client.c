@@ -254,12 +254,13 @@ static void nothing(void *arg)
 {
 }
 
-static int choose_logs(struct client *client, const struct client_options *options, struct clog_error *err)
+static int take_options(struct client *client, const struct client_options *options, struct clog_error *err)
 {
 	struct table *table = &client->table;
 	client->view.pace = options->pace;
 	client->view.with_mounts = options->with_mounts;
 	client->view.with_notes = options->with_notes;
+	client->waits_for_space = options->waits_for_space;
 	client->view.used_ms = client_now(client);
 	table_init(table);
 	table->all = options->all_logs;
@@ -311,7 +312,7 @@ int client_open(struct client **made, struct uv_loop_s *loop, const struct clien
 	init_requests(client);
 	if (getrandom(&client->dice, sizeof client->dice, 0) != sizeof client->dice || client->dice == 0)
 		client->dice = uv_hrtime() | 1;
-	int rc = choose_logs(client, options, err);
+	int rc = take_options(client, options, err);
 	if (rc == 0)
 		rc = credentials_load(&client->credentials, options->tls_folder, options->token_file, err);
 	if (rc != 0)

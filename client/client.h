@@ -58,6 +58,8 @@ struct client_options {
 	bool with_notes;         /* ask for client_reader_notes */
 	enum client_pace pace;
 	bool impatient; /* client_ready gives -ECONNREFUSED as soon as nothing listens at any address */
+	/* A call that is refused for a full disk or a cap is repeated until its deadline, as during an outage. */
+	bool waits_for_space;
 };
 
 /* Opens a client, which begins to connect. -EINVAL, -EACCES or the file system's error with a sentence that names the

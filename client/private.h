@@ -443,6 +443,7 @@ struct client {
 	struct service service; /* first */
 	uv_loop_t *loop;
 	uint32_t deadline_ms;
+	bool waits_for_space; /* as in the options */
 	struct credentials credentials;
 	char traceparent[TRACE_PARENT_SIZE]; /* empty: none */
 	struct channels *channels;

@@ -149,7 +149,8 @@ static void conclude(struct task *task)
 	}
 	say(task, error);
 	task->error = error;
-	const bool unknown = is_unknown(task), passes = outcome->broken || task_may_pass(error);
+	const bool awaits_space = exchange->client->waits_for_space && (error == -ENOSPC || error == -EDQUOT);
+	const bool unknown = is_unknown(task), passes = outcome->broken || task_may_pass(error) || awaits_space;
 	task->doubtful = task->doubtful || unknown;
 	if ((too_old || (task->kind->reads && error == -EIO)) && ++task->damaged < exchange->client->roster.count)
 		again(task, true);

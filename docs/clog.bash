@@ -8,7 +8,7 @@ _clog_words() {
     # begin words: made by docs/commands.py
     /) words='append read tail key mount bench log trim retain reader queue topic group status member transfer compression cluster token acl cert backup restore verify recover help version --server --tls --token-file --log --quiet --version' ;;
     help/) words='append read tail key mount bench log trim retain reader queue topic group status member transfer compression cluster token acl cert backup restore verify recover help version options' ;;
-    append/*) words='--lines --split --null --key --header --time --due --at --json --server --tls --token-file --quiet' ;;
+    append/*) words='--lines --split --end-lines --wait --null --key --header --time --due --at --json --server --tls --token-file --quiet' ;;
     read/*) words='--since --until --kept -n -f --follow --offsets --json --text --reader --exec --jobs --attempts --dead-letter --server --tls --token-file --quiet' ;;
     tail/*) words='-n --records --from -f --follow --offsets --json --text --server --tls --token-file --quiet' ;;
     key/) words='get list locks put remove rename unlock lock --server --tls --token-file' ;;

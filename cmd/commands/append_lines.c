@@ -3,6 +3,7 @@
 #include "base/error/error.h"
 #include "base/parse/parse.h"
 #include "client/client.h"
+#include "cmd/options/stop.h"
 #include "cmd/tool/clog.h"
 #include "cmd/tool/input.h"
 #include "cmd/tool/output.h"
@@ -30,6 +31,8 @@
 #define JSON_BATCH_SIZE (900u << 10)
 
 #define FLIGHTS_MAX 8u /* batches under way */
+#define NOTICE_MS 3000U /* without an answer, after which --wait says that it waits; most elections are shorter */
+#define STOP_MS 3000U   /* the deadline of a batch after a signal */
 
 struct flight {
 	struct service_append append; /* first */
@@ -41,9 +44,11 @@ struct lines {
 	struct remote *remote;
 	struct input *input;
 	uint64_t expected; /* offset of the first batch that is not appended yet; SERVICE_ANYWHERE: any */
-	bool json;
-	bool cuts;                                   /* long lines into several records */
-	const struct service_attributes *attributes; /* of every line; NULL: none */
+	struct append_lines_options options;
+	struct service_patience patience;            /* of the batches */
+	uint64_t progress_ms;                        /* when the oldest batch under way became the oldest */
+	bool said_waiting;                           /* for that batch */
+	bool is_interrupted;                         /* a signal has ended the input */
 	struct service_builder builder;              /* the batch, unless it is of plain lines */
 	struct clog_error *err;
 	struct flight flights[FLIGHTS_MAX]; /* by their numbers, which are also the order of their answers */
@@ -84,6 +89,29 @@ static void print_run(struct lines *lines)
 	lines->run_count = 0;
 }
 
+static void begin_wait(struct lines *lines)
+{
+	lines->progress_ms = uv_now(&lines->remote->loop);
+	lines->said_waiting = false;
+}
+
+/* Says once for each outage that it waits, and why. */
+static void report_wait(struct lines *lines)
+{
+	struct service_state state;
+	struct clog_error notice;
+	if (lines->count == 0 || lines->said_waiting || lines->is_interrupted ||
+	    uv_now(&lines->remote->loop) < lines->progress_ms + NOTICE_MS)
+		return;
+	service_state(lines->remote->service, &state);
+	clog_error_set(&notice, 0, "waiting to append line %" PRIu64 " of %.80s: %s",
+	               lines->line_count + lines->blank_count + 1, lines->input->name,
+	               state.leader == 0 && state.no_server == NULL ? "the cluster has no leader"
+	                                                            : client_sentence(lines->remote->clients[0]));
+	clog_say(&notice);
+	lines->said_waiting = true;
+}
+
 static void take_answer(struct service_append *append, void *arg)
 {
 	struct lines *const lines = arg;
@@ -91,6 +119,7 @@ static void take_answer(struct service_append *append, void *arg)
 	const uint32_t count = flight->count;
 	lines->count -= count;
 	lines->answered++;
+	begin_wait(lines);
 	if (append->status != 0 && !lines->has_failed) {
 		lines->failure = append->status;
 		lines->has_failed = true;
@@ -116,27 +145,39 @@ static void drop(struct lines *lines, size_t used)
 	memmove(lines->data, lines->data + used, lines->size);
 }
 
+/* Adds a piece of a split line to the builder, with a newline. That borrows the first byte of the next piece. */
+static int add_ended_piece(struct lines *lines, char *piece, size_t size)
+{
+	const char next = piece[size];
+	piece[size] = '\n';
+	const int rc = service_builder_add(&lines->builder, piece, size + 1, lines->options.attributes);
+	piece[size] = next;
+	return rc;
+}
+
 /* Finds the lines that make the next batch. Gives their bytes. */
 static size_t gather(struct lines *lines, uint32_t *count)
 {
-	const size_t attributes_size = lines->attributes != NULL ? (size_t)service_attributes_size(lines->attributes)
-	                                                         : 0;
+	const struct service_attributes *const attributes = lines->options.attributes;
+	const size_t attributes_size = attributes != NULL ? (size_t)service_attributes_size(attributes) : 0;
 	size_t used = 0, cost = 0;
 	*count = 0;
 	while (used < lines->size && *count < APPEND_LINES_COUNT_MAX) {
-		const char *const line = lines->data + used;
+		char *const line = lines->data + used;
 		const char *const newline = memchr(line, '\n', lines->size - used);
 		size_t size = newline != NULL ? (size_t)(newline - line) + 1 : lines->size - used;
-		const bool is_cut = lines->cuts && size > SERVICE_RECORD_SIZE_MAX;
+		const bool is_cut = lines->options.cuts && size > SERVICE_RECORD_SIZE_MAX;
 		if (is_cut)
-			size = service_character_border(line, SERVICE_RECORD_SIZE_MAX);
+			size = service_character_border(line, SERVICE_RECORD_SIZE_MAX - lines->options.ends_lines);
 		else if (newline == NULL && !lines->at_end)
 			break;
 		cost += size + attributes_size + RECORD_OVERHEAD_SIZE;
 		if (size > SERVICE_RECORD_SIZE_MAX || (*count > 0 && cost > SERVICE_RECORD_SIZE_MAX))
 			break;
-		if (lines->attributes != NULL)
-			lines->failure = service_builder_add(&lines->builder, line, size, lines->attributes);
+		if (is_cut && lines->options.ends_lines) /* it fills the batch */
+			lines->failure = add_ended_piece(lines, line, size);
+		else if (attributes != NULL)
+			lines->failure = service_builder_add(&lines->builder, line, size, attributes);
 		if (lines->failure != 0)
 			break;
 		lines->sizes[(*count)++] = (uint32_t)size;
@@ -212,14 +253,15 @@ static bool send_batch(struct lines *lines)
 {
 	uint32_t count;
 	service_builder_clear(&lines->builder);
-	const size_t used = lines->json ? gather_json(lines, &count) : gather(lines, &count);
+	const size_t used = lines->options.json ? gather_json(lines, &count) : gather(lines, &count);
 	if (count == 0 || lines->failure != 0)
 		return false;
 	uv_update_time(&lines->remote->loop);
 	const struct service_batch plain = {.data = lines->data, .sizes = lines->sizes, .count = count};
 	const struct service_batch *const batch = lines->builder.batch.count > 0 ? &lines->builder.batch : &plain;
 	const struct service_target to = {.log = lines->remote->log,
-	                                  .expected = lines->count > 0 ? SERVICE_AFTER_PREVIOUS : lines->expected};
+	                                  .expected = lines->count > 0 ? SERVICE_AFTER_PREVIOUS : lines->expected,
+	                                  .patience = lines->options.waits ? &lines->patience : NULL};
 	struct flight *const flight = &lines->flights[lines->sent % FLIGHTS_MAX];
 	*flight = (struct flight){.count = count, .is_piece = lines->is_piece};
 	const int rc = service_append_to(lines->remote->service, &flight->append, &to, batch, take_answer, lines);
@@ -231,6 +273,10 @@ static bool send_batch(struct lines *lines)
 	lines->failure = rc;
 	if (rc != 0)
 		return false;
+	if (lines->count == 0 && lines->options.waits) {
+		begin_wait(lines);
+		client_recall(lines->remote->clients[0], "no answer from the cluster"); /* forget an earlier outage */
+	}
 	lines->count += count;
 	lines->sent++;
 	drop(lines, used);
@@ -273,7 +319,23 @@ static bool read_more(struct lines *lines)
 	if (!lines->sniffed)
 		warn_of_format(lines);
 	lines->sniffed = true;
+	if (got == 0 && lines->options.ends_lines && lines->size > 0 && lines->data[lines->size - 1] != '\n')
+		lines->data[lines->size++] = '\n';
 	return true;
+}
+
+/* After a signal, ends the input at the last whole line that has arrived, and ends the wait. */
+static void interrupt(struct lines *lines)
+{
+	lines->patience.timeout_ms = STOP_MS;
+	lines->is_interrupted = true;
+	if (lines->at_end)
+		return;
+	while (read_more(lines))
+		continue;
+	const char *const newline = memrchr(lines->data, '\n', lines->size);
+	lines->size = newline != NULL ? (size_t)(newline - lines->data) + 1 : 0;
+	lines->at_end = true;
 }
 
 static bool stopped(const struct lines *lines)
@@ -296,6 +358,8 @@ static void advance(void *arg)
 	struct lines *const lines = arg;
 	if (lines->waiting_room && !service_awaits_room(lines->remote->service))
 		lines->waiting_room = false;
+	if (stop_signal != 0 && !lines->is_interrupted)
+		interrupt(lines);
 	bool more = true;
 	while (more && !stopped(lines)) {
 		const bool sent = may_send(lines) && !lines->waiting_room && send_batch(lines);
@@ -335,7 +399,9 @@ static int conclude(struct lines *lines)
 		               lines->input->name, lines->line_count + lines->blank_count + 1, wrong.text);
 		return CLOG_FAILED;
 	}
-	if (lines->failure == 0 && !lines->too_long)
+	const bool timed_out = lines->failure == -EHOSTUNREACH || lines->failure == -ETIMEDOUT;
+	const bool was_stopped = lines->is_interrupted && (timed_out || !stopped(lines));
+	if (lines->failure == 0 && !lines->too_long && !was_stopped)
 		return lines->status;
 	if (lines->unknown_count > 0)
 		snprintf(what, sizeof what,
@@ -343,8 +409,14 @@ static int conclude(struct lines *lines)
 		         " may or may not have been appended, and the rest were not sent",
 		         lines->input->name, lines->line_count, lines->unknown_count);
 	else
-		snprintf(what, sizeof what, "%.80s: %" PRIu64 " lines were appended, but the rest were refused",
-		         lines->input->name, lines->line_count);
+		snprintf(what, sizeof what, "%.80s: %" PRIu64 " lines were appended%s", lines->input->name,
+		         lines->line_count, was_stopped ? "" : ", but the rest were refused");
+	if (was_stopped)
+		return clog_fail(lines->err, -EINTR, "%s; stopped by SIG%s%s", what, sigabbrev_np(stop_signal),
+		                 timed_out ? " while waiting for the cluster" : "");
+	if (timed_out && lines->options.waits) /* there was no deadline, so the server's reason says it all */
+		return clog_fail(lines->err, lines->failure, "%s: %s; check the log before you append them again", what,
+		                 client_sentence(lines->remote->clients[0]));
 	if (lines->failure != 0)
 		return append_lines_fail(lines->remote, lines->failure, lines->expected, what, lines->err);
 	clog_error_set(
@@ -352,12 +424,12 @@ static int conclude(struct lines *lines)
 		"%s: %" PRIu64
 		" lines were appended, but not the rest: the next line is too long for a record (at most %u bytes)%s",
 		lines->input->name, lines->line_count, SERVICE_RECORD_SIZE_MAX,
-		lines->json || remote_log(lines->remote).compact ? "" : "; use --split to split such lines");
+		lines->options.json || remote_log(lines->remote).compact ? "" : "; use --split to split such lines");
 	return CLOG_FAILED;
 }
 
-int append_lines(struct remote *remote, struct input *input, bool json, bool cuts,
-                 const struct service_attributes *attributes, uint64_t at, struct clog_error *err)
+int append_lines(struct remote *remote, struct input *input, const struct append_lines_options *options,
+                 struct clog_error *err)
 {
 	struct lines *const lines = malloc(sizeof *lines);
 	if (lines == NULL) {
@@ -368,13 +440,21 @@ int append_lines(struct remote *remote, struct input *input, bool json, bool cut
 	lines->remote = remote;
 	lines->input = input;
 	lines->err = err;
-	lines->expected = at;
-	lines->json = json;
-	lines->cuts = cuts && !remote_log(remote).compact;
-	lines->attributes = attributes;
-	lines->capacity = json ? JSON_BUFFER_SIZE : BUFFER_SIZE;
+	lines->expected = options->at;
+	lines->options = *options;
+	lines->options.cuts = options->cuts && !remote_log(remote).compact;
+	lines->patience.timeout_ms = SERVICE_NEVER;
+	lines->capacity = options->json ? JSON_BUFFER_SIZE : BUFFER_SIZE;
+	if (options->waits)
+		stop_catch_signals();
 	advance(lines);
-	remote_wait(remote, &lines->over);
+	while (!lines->over) {
+		uv_run(&remote->loop, UV_RUN_ONCE); /* the client's timer ends it within a second */
+		if (stop_signal != 0)
+			advance(lines);
+		if (options->waits)
+			report_wait(lines);
+	}
 	service_unready(remote->service, advance, lines);
 	const int status = conclude(lines);
 	service_builder_finish(&lines->builder);

@@ -2,6 +2,8 @@
 #include "base/clock/clock.h"
 #include "base/error/error.h"
 #include "cmd/commands/append_lines.h"
+#include "cmd/options/init.h"
+#include "cmd/options/stop.h"
 #include "cmd/tool/clog.h"
 #include "cmd/tool/input.h"
 #include "cmd/tool/numbers.h"
@@ -22,9 +24,7 @@
 
 struct words {
 	bool lines;
-	bool json; /* lines, each with a record */
-	bool cuts; /* --split */
-	uint64_t at; /* SERVICE_ANYWHERE: not said */
+	struct append_lines_options options; /* `at` also applies to a single record */
 	const char *path;
 	char due[SERVICE_DUE_SIZE]; /* the value of its header; empty: no --due */
 	struct service_attributes attributes;
@@ -94,13 +94,19 @@ static int take_option(struct words *words, int found, char *argv[], struct clog
 	case OPTION_APPEND_JSON:
 	case OPTION_APPEND_LINES:
 		words->lines = true;
-		words->json = words->json || found == OPTION_APPEND_JSON;
+		words->options.json = words->options.json || found == OPTION_APPEND_JSON;
 		return CLOG_OK;
 	case OPTION_APPEND_SPLIT:
-		words->cuts = true;
+		words->options.cuts = true;
+		return CLOG_OK;
+	case OPTION_APPEND_END_LINES:
+		words->options.ends_lines = true;
+		return CLOG_OK;
+	case OPTION_APPEND_WAIT:
+		words->options.waits = true;
 		return CLOG_OK;
 	case OPTION_APPEND_AT:
-		return numbers_read(optarg, UINT64_MAX - 1, &words->at)
+		return numbers_read(optarg, UINT64_MAX - 1, &words->options.at)
 		               ? CLOG_OK
 		               : clog_refuse(
 					 err,
@@ -125,7 +131,7 @@ static int take_option(struct words *words, int found, char *argv[], struct clog
 
 static int take_words(struct words *words, const struct target *target, int argc, char *argv[], struct clog_error *err)
 {
-	*words = (struct words){.at = SERVICE_ANYWHERE};
+	*words = (struct words){.options.at = SERVICE_ANYWHERE};
 	optind = 0;
 	for (int found; (found = syntax_next(COMMAND_APPEND, argc, argv)) != -1;) {
 		const int status = take_option(words, found, argv, err);
@@ -151,11 +157,14 @@ static int take_words(struct words *words, const struct target *target, int argc
 	const int attributes_size = service_attributes_size(&words->attributes);
 	if (attributes_size < 0)
 		return clog_refuse(err, SERVICE_ATTRIBUTES_TOO_LARGE);
-	if (words->json && attributes_size > 0)
+	if (words->options.json && attributes_size > 0)
 		return clog_refuse(err, "--json cannot be used with --key, --header, --time, --due or --null: these "
 		                        "values are read from each JSON line");
-	if (words->cuts && (!words->lines || words->json))
-		return clog_refuse(err, "--split needs --lines and cannot be used with --json");
+	if ((words->options.cuts || words->options.ends_lines) && (!words->lines || words->options.json))
+		return clog_refuse(err, "%s needs --lines and cannot be used with --json",
+		                   words->options.cuts ? "--split" : "--end-lines");
+	if (words->options.waits && !words->lines)
+		return clog_refuse(err, "--wait needs --lines or --json");
 	if (words->attributes.null && (words->lines || words->path != NULL))
 		return clog_refuse(
 			err, "--null cannot be used with --lines or a file: it appends one record without a value");
@@ -166,10 +175,10 @@ static int append_one(struct remote *remote, const struct words *words, const vo
                       struct clog_error *err)
 {
 	uint64_t offset = 0;
-	const int status = remote_append(remote, words->at, (struct service_bytes){data, size}, &words->attributes,
-	                                 &offset);
+	const int status = remote_append(remote, words->options.at, (struct service_bytes){data, size},
+	                                 &words->attributes, &offset);
 	if (status != 0)
-		return append_lines_fail(remote, status, words->at,
+		return append_lines_fail(remote, status, words->options.at,
 		                         service_unknown(status)
 		                                 ? "the outcome is unknown (the record may still appear in the log)"
 		                                 : "nothing was appended",
@@ -229,6 +238,7 @@ int clog_append(const struct target *target, int argc, char *argv[], struct clog
 		return status;
 	struct target appending = *target;
 	appending.early.session = true;
+	appending.waits = words.options.waits;
 	target = &appending;
 	if (!words.lines) {
 		status = append_record(target, &words, &input, err);
@@ -238,11 +248,15 @@ int clog_append(const struct target *target, int argc, char *argv[], struct clog
 	struct remote remote;
 	status = remote_open(&remote, target, 1, err);
 	if (status == CLOG_OK) {
-		const bool plain = service_attributes_size(&words.attributes) == 0;
-		status = append_lines(&remote, &input, words.json, words.cuts, plain ? NULL : &words.attributes,
-		                      words.at, err);
+		words.options.attributes = service_attributes_size(&words.attributes) == 0 ? NULL : &words.attributes;
+		status = append_lines(&remote, &input, &words.options, err);
 		input_close(&input);
 		remote_close(&remote);
+	}
+	if (stop_signal != 0) {
+		if (status != CLOG_OK)
+			clog_say(err);
+		init_die(stop_signal);
 	}
 	return status;
 }

@@ -329,7 +329,7 @@ static int connect_to(struct mounted *mounted, const struct target *target, stru
 			mount_wait_report(reason);
 		*err = (struct clog_error){0};
 		const int status = remote_open(&mounted->remote, target, 1, err);
-		if (status == CLOG_OK || !waits || !mount_wait_helps(mounted->remote.status) || signals_stop_pending())
+		if (status == CLOG_OK || !waits || !remote_may_connect(&mounted->remote) || signals_stop_pending())
 			return status;
 		report_servers(mounted, err->text);
 	}

@@ -3,7 +3,6 @@
 #include "client/client.h"
 #include "cmd/lifecycle/notify.h"
 
-#include <errno.h>
 #include <fnmatch.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -21,11 +20,6 @@ bool mount_wait_is_usual(void)
 	                   (sd_pid_get_unit(0, &unit) >= 0 && fnmatch("*.mount", unit, 0) == 0);
 	free(unit);
 	return usual;
-}
-
-bool mount_wait_helps(int cause)
-{
-	return cause != 0 && cause != -EACCES && cause != -EPROTO;
 }
 
 void mount_wait_report(const char *reason)

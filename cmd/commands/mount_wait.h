@@ -10,8 +10,6 @@
 
 /* Whether systemd waits for this process: as a service that reports its readiness, or as part of a mount unit. */
 bool mount_wait_is_usual(void);
-/* Whether retrying may cure a failure to connect. `cause` is the `status` of a struct remote. */
-bool mount_wait_helps(int cause);
 /* Tells systemd why the mount is waiting, and extends its start timeout by enough for another attempt to connect. */
 void mount_wait_report(const char *reason);
 

@@ -24,11 +24,15 @@ const char *remote_log_name(void)
 	return log_name;
 }
 
-static void say_waiting(const char *cause)
+static void say_waiting(const struct target *target, const char *cause)
 {
 	struct clog_error notice;
 	quiet = true;
-	clog_error_set(&notice, 0, "waiting up to %u seconds for a server: %s", CLIENT_DEADLINE_MS / 1000, cause);
+	if (target->waits)
+		clog_error_set(&notice, 0, "waiting for a server: %s", cause);
+	else
+		clog_error_set(&notice, 0, "waiting up to %u seconds for a server: %s", CLIENT_DEADLINE_MS / 1000,
+		               cause);
 	clog_say(&notice);
 }
 
@@ -59,6 +63,7 @@ static int open_clients(struct remote *remote, const struct target *target, size
 	                                       .with_notes = target->with_notes,
 	                                       .pace = target->pace,
 	                                       .impatient = !target->patient,
+	                                       .waits_for_space = target->waits,
 	                                       .traceparent = getenv("TRACEPARENT")};
 	for (; remote->count < count; remote->count++) {
 		const int status = client_open(&remote->clients[remote->count], &remote->loop, &options, err);
@@ -75,7 +80,7 @@ static int open_clients(struct remote *remote, const struct target *target, size
 		const char *const cause = client_sentence(remote->clients[0]);
 		if (!quiet && !target->patient && uv_now(&remote->loop) >= notice_ms && cause[0] != '\0' &&
 		    output_errors_are_for_people())
-			say_waiting(cause);
+			say_waiting(target, cause);
 		if (target->gives_up != NULL && target->gives_up())
 			return -ECANCELED;
 		uv_run(&remote->loop, UV_RUN_ONCE);
@@ -184,6 +189,11 @@ static void explain_absence(const struct target *target, struct clog_error *err)
 	}
 }
 
+bool remote_may_connect(const struct remote *remote)
+{
+	return remote->status != 0 && remote->status != -EACCES && remote->status != -EPROTO;
+}
+
 int remote_open(struct remote *remote, const struct target *target, size_t count, struct clog_error *err)
 {
 	snprintf(log_name, sizeof log_name, "%s", target->log != NULL ? target->log : "");
@@ -192,16 +202,18 @@ int remote_open(struct remote *remote, const struct target *target, size_t count
 		const uint64_t waited_ms = (uv_hrtime() - begin_ns) / 1000000;
 		const int status = (target->search ? search_and_open : open_once)(remote, target, count, err);
 		quiet = quiet || status == CLOG_OK;
-		if (remote->status != -ECONNREFUSED)
+		const bool is_absent = remote->status == -ECONNREFUSED;
+		const bool lacks_leader = status != CLOG_OK && err->code == -EHOSTUNREACH; /* to look up the log */
+		if (!is_absent && !(target->waits && (lacks_leader || remote_may_connect(remote))))
 			return status;
-		if (waited_ms >= CLIENT_DEADLINE_MS) {
+		const bool gives_up = waited_ms >= CLIENT_DEADLINE_MS && !target->waits;
+		const bool says = waited_ms >= NOTICE_MS && !quiet;
+		if (is_absent && (gives_up || says))
 			explain_absence(target, err);
+		if (gives_up)
 			return CLOG_FAILED;
-		}
-		if (waited_ms >= NOTICE_MS && !quiet) {
-			explain_absence(target, err);
-			say_waiting(err->text);
-		}
+		if (says)
+			say_waiting(target, err->text);
 		*err = (struct clog_error){0};
 	}
 }

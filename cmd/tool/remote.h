@@ -38,8 +38,11 @@ struct remote {
 
 /* Connects so many clients (1 to REMOTE_CLIENTS_MAX), and waits until each knows the state of the log. SIGPIPE is ignored from
  * here on: sockets give it too. Returns CLOG_OK, or another status with a sentence; then nothing is left open.
- * Where nothing listens it keeps trying for CLIENT_DEADLINE_MS, and says so on stderr within a second. */
+ * Where nothing listens it keeps trying for CLIENT_DEADLINE_MS, and says so on stderr within a second.
+ * If the target `waits`, it keeps trying for as long as no server or no leader answers. */
 int remote_open(struct remote *remote, const struct target *target, size_t count, struct clog_error *err);
+/* After remote_open has failed: whether it could not connect, and retrying may cure that. */
+bool remote_may_connect(const struct remote *remote);
 /* The log that the last target of remote_open has named, for messages; "" if it has named none. */
 const char *remote_log_name(void);
 /* Runs the loop until *done. */

@@ -29,6 +29,7 @@ struct target {
 	bool told;              /* by the command line, one of the first three */
 	bool servers_told;      /* by the command line, the environment or the file */
 	bool search;            /* no server or credential was given, so clog looks for members on this machine */
+	bool waits;             /* set by a command that waits for a server, a leader and space without a limit */
 	bool patient;           /* set by a command that waits for a server even where nothing listens */
 	bool (*gives_up)(void); /* asked often during that wait, which fails once this is true; may be NULL */
 	struct early_plan early; /* set by a command that knows its first questions */

@@ -346,4 +346,7 @@ foreach name, tests : {'lock': 'WithoutFaults', 'lock_faults': 'Faults', 'lock_s
   test(name, python, args: ['-B', files('locks/lock.py'), clogd, tests], depends: clog,
     suite: ['system'] + (name == 'lock' ? ['long', 'callers'] : ['slow']), timeout: 900, priority: 1)
 endforeach
+foreach name, tests : {'append_wait': ['OneMember', 'FullDisk'], 'append_outage': ['ThreeMembers']}
+  test(name, python, args: ['-B', files('commands/append_wait.py'), clogd, tests], depends: clog, suite: ['system', 'long'], timeout: 360)
+endforeach
 test('containers', python, args: ['-B', files('daemon/containers.py'), clogd], depends: clog, suite: ['system', 'long'], timeout: 240)

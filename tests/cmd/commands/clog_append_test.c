@@ -227,6 +227,53 @@ static void a_line_that_is_too_long_ends_it_and_those_before_are_appended(void *
 	free(text);
 }
 
+static void with_end_lines_the_last_line_gets_a_newline_if_it_lacks_one(void **state)
+{
+	(void)state;
+	assert_string_equal(RUN(clog_append, "", "--lines", "--end-lines").out, "");
+	assert_string_equal(RUN(clog_append, "a\n", "--lines", "--end-lines").out, "0 1\n");
+	running_by_pieces(1);
+	assert_string_equal(RUN(clog_append, "b\nhalf", "--lines", "--end-lines").out, "1 2\n");
+	assert_record(0, "a\n");
+	assert_record(1, "b\n");
+	assert_record(2, "half\n");
+}
+
+static void with_end_lines_each_piece_of_a_split_line_gets_a_newline(void **state)
+{
+	(void)state;
+	const size_t max = SERVICE_RECORD_SIZE_MAX, sizes[] = {max - 1, max, max + 1, 2 * max - 2, 3 * max};
+	const char *const words[] = {"append", "--lines", "--split", "--end-lines", NULL};
+	char *const text = malloc(3 * max);
+	for (size_t i = 0; i < 3 * max; i++)
+		text[i] = (char)('a' + i % 23);
+	for (size_t i = 0; i < sizeof sizes / sizeof sizes[0]; i++) {
+		fake_reset();
+		assert_int_equal(running_run(clog_append, words, text, sizes[i]).status, CLOG_OK);
+		assert_int_equal(fake.next, (sizes[i] + max - 2) / (max - 1));
+		size_t found = 0;
+		for (const struct fake_record *record = fake.records; record < fake.records + fake.next; record++) {
+			assert_int_equal(record->data[record->size - 1], '\n');
+			assert_memory_equal(record->data, text + found, record->size - 1);
+			found += record->size - 1;
+		}
+		assert_int_equal(found, sizes[i]);
+	}
+	free(text);
+}
+
+static void end_lines_and_wait_need_lines(void **state)
+{
+	(void)state;
+	struct outcome outcome = RUN(clog_append, "a", "--end-lines");
+	assert_failed(&outcome, CLOG_USAGE, "--end-lines needs --lines");
+	outcome = RUN(clog_append, "a", "--json", "--end-lines");
+	assert_failed(&outcome, CLOG_USAGE, "--end-lines needs --lines");
+	outcome = RUN(clog_append, "a", "--wait");
+	assert_failed(&outcome, CLOG_USAGE, "--wait needs --lines or --json");
+	assert_int_equal(fake.next, 0);
+}
+
 static void conditional_lines_stop_where_another_comes_between(void **state)
 {
 	(void)state;
@@ -329,6 +376,9 @@ int main(void)
 		cmocka_unit_test_setup(lines_among_those_of_others_are_told_run_by_run, set_up),
 		cmocka_unit_test_setup(a_failure_says_how_many_lines_were_appended_before, set_up),
 		cmocka_unit_test_setup(a_line_that_is_too_long_ends_it_and_those_before_are_appended, set_up),
+		cmocka_unit_test_setup(with_end_lines_the_last_line_gets_a_newline_if_it_lacks_one, set_up),
+		cmocka_unit_test_setup(with_end_lines_each_piece_of_a_split_line_gets_a_newline, set_up),
+		cmocka_unit_test_setup(end_lines_and_wait_need_lines, set_up),
 		cmocka_unit_test_setup(conditional_lines_stop_where_another_comes_between, set_up),
 		cmocka_unit_test_setup(lines_in_json_are_the_records_that_were_printed, set_up),
 		cmocka_unit_test_setup(a_line_that_is_no_record_in_json_is_named, set_up),
