@@ -231,7 +231,7 @@ class DropIn(Container):
     """after-clog.conf, with Debian's own units of nginx as the daemon and of rsyslog as the shipper."""
 
     NGINX = """user nobody nogroup; pid /run/nginx.pid; error_log stderr; events {}
-        http { log_format path $uri; access_log /mnt/clog/web/lines path; server { listen 80; return 204; } }"""
+        http { log_format path $uri; access_log /mnt/clog/web/buffered path; server { listen 80; return 204; } }"""
     RSYSLOG = """global(workDirectory="/var/spool")
         template(name="line" type="string" string="%msg%\\n")
         if $syslogtag == "clog" then action(type="omfile" file="/shipped" template="line")
@@ -283,9 +283,8 @@ class DropIn(Container):
             systemctl enable --now nginx rsyslog
             get /before
             shipped /before
-            systemctl stop rsyslog  # it saves its position
-            echo /last >> /mnt/clog/web/lines
-            systemctl kill -s STOP clogd n2 n3  # before they note that this line is committed""")
+            systemctl stop syslog.socket rsyslog  # it saves its position
+            echo /last >> /mnt/clog/web/lines  # no later entry tells a restarted member that it is committed""")
         self.boot("""
             await is nginx active
             await logged rsyslog 'Starting'
@@ -315,7 +314,7 @@ class DropIn(Container):
             same "$(runs)" "$before"
 
             daemon=$(property nginx InvocationID) worker=$(pgrep -P "$(property nginx MainPID)")
-            systemctl stop rsyslog $unit
+            systemctl stop syslog.socket rsyslog; systemctl stop $unit
             get /lost
             systemctl start $unit rsyslog
             systemctl reload nginx
