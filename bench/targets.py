@@ -16,6 +16,7 @@ import crowds
 import disk
 import key_writes
 import locks
+import loggers
 import logs
 import long_turns
 import neighbours
@@ -351,6 +352,7 @@ def rows() -> Iterator[Row]:
                   bind(kafka, PARTITIONS), bind(kafka, 1))
     yield Row("librdkafka", "librdkafka producing into 1,000 partitions; into one", "", "records/s", bind(with_topics),
               bind(by_librdkafka, PARTITIONS), bind(by_librdkafka, 1))
+    yield from loggers.rows()
     yield from locks.rows()
     yield from key_writes.rows()
     yield from queues.rows()
