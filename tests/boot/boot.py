@@ -313,17 +313,15 @@ class DropIn(Container):
             shipped /reloaded /restarted /crashed
             same "$(runs)" "$before"
 
-            daemon=$(property nginx InvocationID) worker=$(pgrep -P "$(property nginx MainPID)")
-            systemctl stop syslog.socket rsyslog; systemctl stop $unit
-            get /lost
-            systemctl start $unit rsyslog
-            systemctl reload nginx
-            await fails test -e /proc/$worker
+            systemctl stop $unit
+            for user in nginx rsyslog; do await waits $user; done
+            fails grep -i 'not connected' <(journalctl -b)
+            systemctl start $unit
+            for user in nginx rsyslog; do await is $user active; done
             get /reopened
-            shipped /reloaded /restarted /crashed /reopened
-            same "$(property nginx InvocationID)" $daemon""")
+            shipped /reloaded /restarted /crashed /reopened""")
 
-    def test_they_outlive_a_reload_a_restart_and_a_crash_and_the_daemon_a_stop(self):
+    def test_they_outlive_a_reload_a_restart_and_a_crash_and_wait_out_a_stop(self):
         self.survive("clogd", self.MEMBER)
 
     def test_the_same_file_serves_a_client(self):
@@ -339,7 +337,10 @@ class DropIn(Container):
             same "$(property nginx ControlPID) $(property nginx ExecMainPID)" "0 0"
             systemctl start clogd nginx
             await grep -qx /sandboxed /mnt/clog/web/stream
-            systemctl stop clogd; systemctl start clogd
+            sed -i /^PartOf=/d /etc/systemd/system/app.service.d/after-clog.conf
+            systemctl daemon-reload
+            systemctl stop nginx clogd; systemctl start clogd
+            is nginx inactive
             nsenter -m -t "$(property app MainPID)" sh -c 'echo /reopened >> /mnt/clog/web/lines'
             same "$(cat /mnt/clog/web/stream)" $'/sandboxed\\n/reopened'""")
 
@@ -359,6 +360,19 @@ class DropIn(Container):
             is clogd inactive""")
         self.boot("""
             systemctl start clogd app
+            same "$(cat /mnt/clog/web/stream)" /goodbye""")
+
+    def test_a_unit_can_still_write_when_a_stop_of_the_member_stops_it(self):
+        self.write("etc/systemd/system/app.service", """[Service]
+            ExecStart=/bin/tail -f /dev/null
+            ExecStop=/bin/sh -c 'echo /goodbye >> /mnt/clog/web/buffered'""")
+        self.boot(self.MEMBER + """
+            systemctl start app
+            systemctl stop clogd
+            await waits app
+            is nginx inactive
+            systemctl start clogd
+            await is app active
             same "$(cat /mnt/clog/web/stream)" /goodbye""")
 
     def test_at_shutdown_a_unit_stops_before_the_member(self):
