@@ -106,11 +106,11 @@ struct fs {
 	uint64_t patience_ms; /* that a request may wait before the kernel cuts the mount off; 0: it never does */
 	uint64_t linger_ms;   /* of fs_options */
 	struct timer linger;  /* detaches a draining mount */
+	struct timer pause;   /* calls drain_again while the mount is paused */
+	void (*drain_again)(void *arg);
 	bool draining;        /* fs_unmount was called: what needs the service is refused */
 	bool leaving;         /* fs_leave was called: nothing is taken from the kernel */
 	bool paused;          /* likewise, from fs_drain to fs_resume */
-	struct timer pause;   /* calls drain_again meanwhile */
-	void (*drain_again)(void *arg);
 	bool over;            /* the kernel has ended the session */
 	size_t metrics_size;  /* the largest that status/metrics has had since it was last opened */
 	bool closing;         /* the poll handle is closed, or being closed */

@@ -222,7 +222,8 @@ static void buffered_has_the_code_of_lines_and_an_id_that_lines_never_gets(void 
 			assert_int_equal(id % 64, NODE_LINES);
 			assert_int_equal(node_kind(id), NODE_BUFFERED);
 			assert_int_equal(node_log(&keep, id), logs[l]);
-			assert_int_equal(node_log_ino(&keep, id), node_log_ino(&keep, node_in(logs[l], NODE_BUFFERED, 0)));
+			assert_int_equal(node_log_ino(&keep, id),
+			                 node_log_ino(&keep, node_in(logs[l], NODE_BUFFERED, 0)));
 			assert_int_equal(node_kind(node_in(logs[l], NODE_LINES, counts[c])), NODE_LINES);
 		}
 	keep_close(&keep);

@@ -47,8 +47,8 @@ def metric(mount, name):
 
 def await_backlog(mount, size, seconds=0):
     """Waits until exactly so many bytes are queued, the oldest for at least so long."""
-    until(lambda: metric(mount, "clog_buffered_bytes") == size and metric(mount, "clog_buffered_age_seconds") >= seconds,
-          60, f"{size} bytes are queued")
+    until(lambda: metric(mount, "clog_buffered_bytes") == size
+          and metric(mount, "clog_buffered_age_seconds") >= seconds, 60, f"{size} bytes are queued")
 
 
 class Scribe:

@@ -75,7 +75,8 @@ class Outages(OutageTest):
         bulk.does("close(file)")
         lines = self.stream().splitlines(keepends=True)
         self.assertEqual(sorted(line for line in lines if len(line) < 9), [b"close\n", b"fsync\n", b"sync\n"])
-        self.assert_same(b"".join(line for line in lines if len(line) > 9), numbered(0, (WINDOW >> 10) + 1, 1024), "bulk")
+        self.assert_same(b"".join(line for line in lines if len(line) > 9), numbered(0, (WINDOW >> 10) + 1, 1024),
+                         "the long lines")
 
     def test_a_killed_leader_costs_no_line(self):
         self.let_lead(self.members[1])
@@ -110,7 +111,7 @@ class AtAMember(OutageTest):
         await_backlog(self.mount, WINDOW + 12)
         killed.process.kill()
         exiting.process.stdin.close()
-        until(lambda: None not in (killed.process.poll(), exiting.process.poll()), 60, "10 s suffice for all descriptors")
+        until(lambda: None not in (killed.process.poll(), exiting.process.poll()), 60, "both have ended")
         await_backlog(self.mount, WINDOW + 17, seconds=11)
         self.assertFalse(waiting.has_returned())
         self.end_outage()
