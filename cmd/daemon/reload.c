@@ -76,7 +76,8 @@ static int await_next(pid_t pid, int process, int maps, int notices, const char 
 		if (notice_receive(notices, pid, cause, sizeof cause) &&
 		    uv_hrtime() - begun_ns >= RELOAD_DRAIN_S * SECOND_NS)
 			return clog_error_set(err, -EBUSY,
-			                      "cannot reload now: %s; process %d serves on, and reloads once they are appended",
+			                      "cannot reload now: %s; process %d serves on, and reloads once they are "
+			                      "appended",
 			                      cause, (int)pid);
 		if (uv_hrtime() >= end_ns)
 			return clog_error_set(err, -ETIMEDOUT,

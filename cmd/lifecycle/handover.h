@@ -1,10 +1,10 @@
 /* handover: replaces a running clogd or clog mount by a new program, while its mounts stay in use.
  *
- * On SIGUSR2 the process first has the binary that is now at its path check the options. It drains `buffered`, shuts
- * down as on SIGTERM, but leaves the mounts, and executes that binary. The mounts' descriptors are passed by systemd's protocol
- * (sd_listen_fds(3)), so they can come from the old process or from systemd. A shared 64-bit *word* goes with them, so
- * that the next process cannot contradict anything that the mounts have shown. It holds the last entry that a member
- * has applied (cluster_host.applied), or the id of a client's cluster.
+ * On SIGUSR2 the process first has the binary that is now at its path check the options. It then drains `buffered`,
+ * shuts down as on SIGTERM but leaves the mounts, and executes that binary. The mounts' descriptors are passed by
+ * systemd's protocol (sd_listen_fds(3)), so they can come from the old process or from systemd. A shared 64-bit *word*
+ * goes with them, so that the next process cannot contradict anything that the mounts have shown. It holds the last
+ * entry that a member has applied (cluster_host.applied), or the id of a client's cluster.
  *
  * The word's file may continue with the leases of HTTP's clients. Every version cuts the file after the word when it
  * starts, so they reach only the very next process. */

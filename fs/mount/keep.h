@@ -167,7 +167,7 @@ FORMAT(keep_key, 24,
 struct keep_file {
 	uint32_t type; /* enum handle_kind; 0: the slot is free, or `dirty` has a tag such as KEEP_STREAM */
 	union {
-		/* lines, buffered: a crash would lose bytes; claim: it was written to; draft: some text is not applied */
+		/* lines, buffered: a crash would lose bytes; claim: it was written to; draft: text is not applied */
 		uint32_t dirty;
 		uint32_t pid; /* of the process that opened a reader's follow, take or pending */
 	};
