@@ -5,19 +5,16 @@ import json
 import os
 import signal
 import subprocess
-import sys
 from concurrent.futures import ThreadPoolExecutor
 
-HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path.insert(0, os.path.join(HERE, "..", "system/lib"))
+from loggers import HERE, LoggersTest
 
-import cluster  # noqa: E402
-import kernel  # noqa: E402
-import member  # noqa: E402
-from effort import thorough_only  # noqa: E402
-from member import read  # noqa: E402
-from users import outcome, write  # noqa: E402
-from wait import until  # noqa: E402
+import kernel  # of tests/system, which loggers puts on the path
+import member
+from effort import thorough_only
+from member import read
+from users import outcome, write
+from wait import until
 
 OPTIONS = ("--append-timeout", "never", "--long-lines", "split")
 OUTAGE = "45s" if member.soak() else "12s"  # more than the usual timeout
@@ -27,25 +24,8 @@ def waits(child):
     return b"request_wait" in kernel.sleeps_in(child.pid)
 
 
-class Outage(cluster.ClusterTest):
-    certificates = False
-    limit_s = 120
-
-    def add_member(self, number, *more):
-        return super().add_member(number, "--grpc", f"{self.net}.{number}:8400", *OPTIONS)
-
-    def mount_far(self, name, *options):
-        """Starts a clog mount, whose events go to NAME.said."""
-        folder = f"{self.member.folder}/{name}"
-        with open(folder + ".said", "wb") as said:
-            child = self.spawn([cluster.clog(), "--server", f"{self.net}.1:8400", "mount", name, *options], stderr=said)
-        self.addCleanup(child.wait, 30)
-        self.addCleanup(child.terminate)
-        until(lambda: member.mounts(folder), what="clog mount is there")
-        return child
-
-    def far_said(self):
-        return read(self.member.folder + "/far.said").decode()
+class Outage(LoggersTest):
+    options = OPTIONS
 
     def start_loggers(self):
         """Each has a log of its own, because other writers' records may come between the pieces of a line."""
