@@ -156,8 +156,8 @@ def python_watched_file(place):
 
 def rotating(name, arguments, before=""):
     """A handler of Python's logging that renames its file, and appends nothing once it wants to."""
-    @case("python3", f"`logging.handlers.{name}`, once it rotates", APPEND,
-          "it renames its file; set `log/retention` instead, and use `WatchedFileHandler`", works=False)
+    @case("python3", f"`logging.handlers.{name}` on `append`, once it rotates", APPEND,
+          "it renames its file; use [`buffered`](#loggers)", works=False)
     def run(place):
         begin = place.begin()
         place.put("script", f"import logging.handlers, os\n"
@@ -255,7 +255,8 @@ def fio(place):
         assert found == [pattern[:1024]] * 20, (len(found), found[:1])
 
 
-@case("java", "`java.util.logging.FileHandler`", APPEND, "it creates a file `append.lck` beside the log", works=False)
+@case("java", "`java.util.logging.FileHandler`", APPEND, "it creates a file `append.lck` beside the log; use a "
+      "[symlink](../guide/writing.md#postgresql-and-javautillogging)", works=False)
 def java_lock(place):
     place.shell(": > mnt/append.lck", status=1, complaint="not permitted")
 
@@ -267,7 +268,7 @@ refused("vi", "vi -u NONE -es -V1 -c '1s/T/t/' -c 'wq!' mnt/records/0 < /dev/nul
 refused("ed", "printf '%s\\n' 1s/T/t/ w q | ed -s mnt/records/0", "not permitted", "a record never changes")
 refused("rm", "rm -f mnt/records/0", "not permitted", "trim by `log/first` or `log/retention`")
 refused("mv", "mv line mnt/log/append", "not permitted", "it removes the old file first")
-refused("mv", "mv mnt/log/stream mnt/log/stream.1", "not permitted", "so logrotate fails, too; set `log/retention` instead")
+refused("mv", "mv mnt/log/stream mnt/log/stream.1", "not permitted", "set `log/retention` in place of rotation")
 refused("install", "install line mnt/log/append", "not permitted", "it removes the old file first")
 refused("rsync", "rsync line mnt/log/append", "not permitted", "it writes a new file and renames it; use `--inplace`",
         status=23)

@@ -64,6 +64,12 @@ def blocks(page, heading=None):
     return [(place, block) for under, place, block in sections(page) if heading in (None, under)]
 
 
+def program(page, mark):
+    """The fenced program with these words in it."""
+    found, = [source for source in re.findall(r"^```\w+\n(.*?)^```", text(page), re.S | re.M) if mark in source]
+    return found
+
+
 def commands(block):
     """The commands of a transcript, each with the lines that it shows."""
     shown = []

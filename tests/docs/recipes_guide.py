@@ -1,6 +1,5 @@
 """The guide's programs work as its pages show them, at the member that docs/guide/start.md starts."""
 
-import json
 import os
 import re
 import select
@@ -10,18 +9,12 @@ import urllib.request
 
 import machines
 from machines import member, until
-from pages import ROOT, at_a_member, blocks, text
+from pages import ROOT, at_a_member, blocks, program, text
 
 HERE = "tests/docs/recipes_guide.py"
 START = "docs/guide/start.md"
 WRITING = "docs/guide/writing.md"
 KAFKA = "docs/guide/kafka.md"
-
-
-def program(page, mark):
-    """The fenced program with these words in it."""
-    found, = [source for source in re.findall(r"^```\w+\n(.*?)^```", text(page), re.S | re.M) if mark in source]
-    return found
 
 
 class Guide(member.MemberTest):
@@ -51,17 +44,10 @@ class Guide(member.MemberTest):
         with urllib.request.urlopen(address, timeout=30) as page:
             self.assertIn(b"<title>", page.read())
 
-    def test_python_appends_a_record_for_each_write_and_each_message(self):
-        self.assertEqual(self.python(WRITING, "import logging"), "offset 0\n")
-        self.assert_log([b"order 1001 paid\n", b"one record,\neven with several lines\n"])
-
-    def test_node_and_its_loggers_append_a_record_each(self):
-        self.run_program(["node", "-e", program(WRITING, "winston")],
-                         env=os.environ | {"NODE_PATH": ROOT + "/tests/node/node_modules"})
-        self.assertEqual(self.next(), 3)
-        self.assertEqual(self.record(0), b"order 1002 paid\n")
-        self.assertEqual(json.loads(self.record(1))["msg"], "from pino")
-        self.assertEqual(json.loads(self.record(2))["message"], "from winston")
+    def test_python_and_node_append_a_record_each(self):
+        self.assertEqual(self.python(WRITING, "order 1001"), "offset 0\n")
+        self.run_program(["node", "-e", program(WRITING, "order 1002")])
+        self.assert_log([b"order 1001 paid\n", b"order 1002 paid\n"])
 
     def test_generated_stubs_append(self):
         os.symlink(ROOT + "/proto", self.member.folder + "/proto")
