@@ -1,7 +1,7 @@
 """Real loggers on `buffered` go through a killed leader, an outage, a reload and their own rotation.
 
-They have their default settings, except that they rotate every few seconds. Each runs at a member's mount and at a
-`clog mount`. In the end each log has every message once and whole.
+They have their default settings, except that they rotate every second. Each runs at a member's mount or at a
+`clog mount`; at both when thorough. In the end each log has every message once and whole.
 """
 
 import signal
@@ -11,7 +11,7 @@ import sys
 from loggers import ACCESS_LINE, JAVA, LONG, NGINX, NODE, PINO_LINE, PYTHON, Logger, LoggersTest, Server
 
 import member  # of tests/system, which loggers puts on the path
-from effort import by_effort, thorough
+from effort import by_effort, in_turn, thorough
 from member import read
 from wait import until
 
@@ -144,6 +144,8 @@ class Php(Logger):
 
 
 class Supervisord(Rotating, Logger):
+    """Its child writes whole lines. Otherwise supervisord could rotate in the middle of one."""
+
     def command(self):
         return ["supervisord", "-c", self.put("supervisord.conf", SUPERVISORD.format(path=self.path, size=LONG))]
 
@@ -195,7 +197,8 @@ class Daemons(LoggersTest):
 
     def test_every_line_is_stored_once_and_whole(self):
         far = self.mount_far("far")
-        self.loggers = [program(self, mount) for program in PROGRAMS for mount in ("mnt", "far")]
+        self.loggers = [program(self, mount) for turn, mount in enumerate(("mnt", "far"))
+                        for program in in_turn(PROGRAMS, turn, 2)]
         self.let_log()
 
         self.let_lead(self.members[1])
