@@ -7,7 +7,6 @@ import glob
 import os
 import re
 import shutil
-import signal
 import socket
 import sys
 
@@ -92,9 +91,6 @@ class Rsyslog(Recipe, Server):
     def say(self, text):
         with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as sender:
             sender.sendto(f"<14>shop: {text}".encode(), self.folder + "/socket")
-
-    def revive(self):
-        self.child.send_signal(signal.SIGHUP)
 
 
 class Cron(Recipe, Logger):
