@@ -6,9 +6,9 @@ brings up a cluster, lets clients use two logs through all mounts, makes each ki
 everything right, waits until appends succeed at each member again, stops all, and gives the history and the members'
 logs to the checker. Prints what was done, and exits 1 when anything was not as it has to be. Every kind
 of consumer works on a third log (delivery_load.py), and every interface on the keys of a fourth (keys_load.py).
-Programs with threads use every kind of file (threads_load.py). With --kafka, Kafka's producers and a consumer group
-work, too (kafka_load.py). With --compress, compression is on, and segments are so small that most records end up in
-compressed packs.
+Loggers write to `buffered` in a fifth (buffered_load.py). Programs with threads use every kind of file
+(threads_load.py). With --kafka, Kafka's producers and a consumer group work, too (kafka_load.py). With --compress,
+compression is on, and segments are so small that most records end up in compressed packs.
 """
 
 import os
@@ -17,6 +17,7 @@ import subprocess
 import sys
 import time
 
+import buffered_load
 import check
 import delivery_load
 import freshness
@@ -37,10 +38,13 @@ QUIET_KINDS = ("append", "lines", "at", "read", "tail", "probe", "probe")  # of 
 LIGHT_KINDS = ("append", "probe", "trim", "produce")  # all that --light starts of the kinds above
 WRITERS = ("append", "open", "lines", "session", "produce")
 HEAL_S = 120
+FAULTS = nemesis.FAULTS | buffered_load.FAULTS
 
 
 class Harness(harness.Harness):
     """The cluster and its clients."""
+
+    faults = FAULTS
 
     def __init__(self, options):
         super().__init__(options)
@@ -51,9 +55,11 @@ class Harness(harness.Harness):
                 os.makedirs(f"{folder}/{name}")
         self.delivery = delivery_load.Load(self)
         self.keys = keys_load.Load(self)
+        self.buffered = buffered_load.Load(self)
         self.threads = threads_load.Load(self)
         self.kafka = kafka_load.Load(self) if options.kafka else None
-        self.results = ["history", "stores", "lives", "quiet", "delivery", "keys", *(["kafka"] if self.kafka else [])]
+        self.results = ["history", "stores", "lives", "quiet", "delivery", "keys", "buffered",
+                        *(["kafka"] if self.kafka else [])]
 
     def chosen(self, kinds):
         """Those of these kinds of clients that this run has."""
@@ -101,6 +107,7 @@ class Harness(harness.Harness):
         for i, kind in enumerate(QUIET_KINDS):
             self.add_clients(self.machines[i % len(self.machines)], (kind,), "quiet")
         until(lambda: int(self.machines[0].ask("quiet/next") or 0), HEAL_S, "the quiet log has records")
+        self.buffered.begin()
         self.delivery.begin()
         self.keys.begin()
         self.threads.begin()
@@ -111,9 +118,11 @@ class Harness(harness.Harness):
 
     def before_fault(self, kind):
         self.threads.before_fault()
+        self.buffered.look()
 
     def after_fault(self):
         self.keys.follow_members()
+        self.buffered.follow_members()
         # Otherwise the next fault might free a client that is stuck.
         if self.kafka and self.dice.random() < 0.5:
             self.kafka.await_progress()
@@ -150,6 +159,7 @@ class Harness(harness.Harness):
             if status != 0 and not (machine and machine.departed):
                 place = machine.name if machine else "the network"
                 raise AssertionError(f"client {number} ({kind} on {place}) ended with status {status}")
+        self.buffered.converge()
         self.delivery.converge()
         if self.kafka:
             self.kafka.converge()
@@ -167,7 +177,7 @@ class Harness(harness.Harness):
         for machine in self.members():
             machine.stop()
         broken = sum(self.judge(log, folder) for log, folder in self.runs.items())
-        broken += self.delivery.judge() + self.keys.judge()
+        broken += self.delivery.judge() + self.keys.judge() + self.buffered.judge()
         broken += self.kafka.judge() if self.kafka else 0
         return broken + (not self.verify())
 
@@ -217,7 +227,7 @@ class Harness(harness.Harness):
 
 
 def main():
-    parser = harness.parser(__doc__, nemesis.FAULTS)
+    parser = harness.parser(__doc__, FAULTS)
     parser.add_argument("--writers", type=int, default=0, help="more of them, in turn at the members' mounts")
     parser.add_argument("--light", action="store_true", help="fewer clients of plain logs, for a busy machine")
     parser.add_argument("--trim", action="store_true")
