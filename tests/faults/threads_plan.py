@@ -53,6 +53,7 @@ KINDS = {
     "LOG": Folder("{log}", "append .* stream .*"),
     "APPEND": File("{log}/append", "", "{line}"),
     "LINES": File("{log}/lines", "", "{line}{line}"),
+    "BUFFERED": File("{log}/buffered", "", "{line}{line}"),
     "RECORDS": Folder("{log}/records", r"0( \d+)*"),
     "RECORD": File("{log}/records/0", VALUE),
     "CLAIM": File("{log}-claims/records/{claim}", "", "{line}", (errno.EEXIST, errno.ENXIO)),
@@ -155,7 +156,7 @@ def make(dice, mount, log, name):
     uses += 8 * [("OWN_KEY", "write"), ("EMPTY_KEY", "write"), ("APPEND", "write"), ("STREAM", "read")]
     dice.shuffle(uses)
     steps = [step(*use, index % THREADS) for index, use in enumerate(uses)]
-    last = [(kind, "write") for kind in ("OWN_KEY", "EMPTY_KEY", "LINES", "RETENTION")]
+    last = [(kind, "write") for kind in ("OWN_KEY", "EMPTY_KEY", "LINES", "BUFFERED", "RETENTION")]
     last += [(kind, "read") for kind in ("TAKE_JOB", "PENDING_JOB", "READER_FOLLOW", "STREAM")]
     return {"limit": LIMIT, "threads": [steps[thread::THREADS] for thread in range(THREADS)],
             "busy": [step("KEY", way, "busy") | {"number": 0} for way in ("map", "map", "poll")],
