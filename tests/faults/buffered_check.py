@@ -28,7 +28,8 @@ import sys
 import records
 import stores
 
-REFUSED = ("ENOSPC", "EDQUOT")
+FULL = ("ENOSPC", "EDQUOT")
+REFUSED = (*FULL, "EHOSTUNREACH")  # the last one comes from a member that is stopping
 TAG = re.compile(rb"(\d+\.\d+):\d+ ")
 # A run proves too little with less than this.
 LEAST = {"lines synced": 100, "fsync": 1, "sync_write": 1, "close": 1, "pieces ended": 1, "lines split": 1}
@@ -46,7 +47,7 @@ class File:
         self.synced = 0             # the position up to which a call has confirmed them
         self.may_end = set()        # positions at which a call may have ended an unfinished line
         self.must_end = set()       # those of successful fsyncs
-        self.error = None           # of a write that does not wait for the majority, other than a refusal
+        self.error = None           # of a write that does not wait for the majority, unless the log is full
         self.found = bytearray()    # for each position, 1 if the log has that byte
         self.position = 0           # after the last record so far
 
@@ -59,8 +60,8 @@ class File:
             self.found += bytes(len(text))
             if result == "ok":
                 self.accepted = len(self.data)
-            elif kind == "write" and result != "short":
-                self.error = result
+        if kind == "write" and result not in ("ok", "short", *FULL):
+            self.error = result
         if kind != "write":
             self.may_end |= {self.accepted, len(self.data)}
         if result == "ok" and kind == "fsync":

@@ -78,8 +78,9 @@ class Promises(unittest.TestCase):
             self.assert_found(*kinds)
 
     def test_a_failed_write_needs_a_cause(self):
-        self.call("write", "ETIMEDOUT", "3.0:1 j\n")
-        self.assert_found("failed")
+        for result in ("ETIMEDOUT", "EHOSTUNREACH"):
+            self.call("write", result, "3.0:1 j\n")
+            self.assert_found("failed")
         self.mounts = [("n3", "down", CLOSED, CLOSED)]
         self.call("write", "ENOTCONN", "3.0:1 j\n")
         self.assert_found()
