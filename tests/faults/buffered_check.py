@@ -6,9 +6,9 @@ FOLDER has the log as dump_log.c writes it, a file CLIENT.history for each logge
 with times in ns. A history has a line [FILE, KIND, START, END, RESULT, TEXT] for each call:
 
     FILE    names the open file: CLIENT.NUMBER
-    KIND    open, write, sync_write (with O_SYNC), fsync or close
+    KIND    open, write, sync_write (with O_SYNC), fsync, close, or next: a read of the log's end
     RESULT  ok, the name of an errno, or short for the bytes that a short write has left
-    TEXT    the mount's name for an open, and the bytes for a write
+    TEXT    the mount's name for an open, the bytes for a write, and the offset for next
 
 A write consists of pieces, each of which begins with "FILE:NUMBER ". Most pieces end a line. A write with an unknown
 outcome is the last one of its file. `mounts` has lines [MOUNT, KIND, START, END], with these kinds:
@@ -32,7 +32,8 @@ FULL = ("ENOSPC", "EDQUOT")
 REFUSED = (*FULL, "EHOSTUNREACH")  # the last one comes from a member that is stopping
 TAG = re.compile(rb"(\d+\.\d+):\d+ ")
 # A run proves too little with less than this.
-LEAST = {"lines synced": 100, "fsync": 1, "sync_write": 1, "close": 1, "pieces ended": 1, "lines split": 1}
+LEAST = {"lines synced": 100, "fsync": 1, "sync_write": 1, "close": 1, "next": 1, "pieces ended": 1,
+         "lines split": 1}
 SHOWN_MAX = 5  # complaints of a kind
 
 
@@ -47,6 +48,7 @@ class File:
         self.synced = 0             # the position up to which a call has confirmed them
         self.may_end = set()        # positions at which a call may have ended an unfinished line
         self.must_end = set()       # those of successful fsyncs
+        self.ends = []              # (synced, the log's next offset after that)
         self.error = None           # of a write that does not wait for the majority, unless the log is full
         self.found = bytearray()    # for each position, 1 if the log has that byte
         self.position = 0           # after the last record so far
@@ -81,10 +83,12 @@ class Checker:
         self.files, self.mounts = {}, mounts
         for name, kind, start, end, result, text in calls:
             self.counts[kind if result == "ok" else f"{kind} {result}"] += 1
-            if kind != "open":
+            if kind not in ("open", "next"):
                 self.files[name].take(kind, end, result, text.encode())
-            elif result == "ok":
+            elif result == "ok" and kind == "open":
                 self.files[name] = File(name, text, start)
+            elif result == "ok":
+                self.files[name].ends.append((self.files[name].synced, int(text)))
 
     def writer(self, body):
         """The file that a record names. The rest of a split line names none, and may be only a few bytes."""
@@ -118,6 +122,8 @@ class Checker:
             complain("cut", "ends within a line, without a cause")
         if any(begin < position < end for position in file.must_end):
             complain("held", "continues a line that an fsync has ended")
+        if any(begin < synced and offset >= log_end for synced, log_end in file.ends):
+            complain("early", "was not in the log yet when a call confirmed it")
         if 1 in file.found[begin:end]:
             return complain("twice", "is in the log already")
         if begin < file.position:

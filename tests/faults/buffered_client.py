@@ -1,11 +1,12 @@
 """A logger of a fault test: writes to a log's file `buffered`, and notes each call as buffered_check.py describes.
 
-    buffered_client.py PATH MOUNT FOLDER CLIENT SEED
+    buffered_client.py LOG MOUNT FOLDER CLIENT SEED
 
-MOUNT is the name of the mount that has PATH. Once FOLDER has the file `stop`, the logger ends with the first open file
-in which no call fails.
+LOG is the log's folder, in the mount with the name MOUNT. Once FOLDER has the file `stop`, the logger ends with the
+first open file in which no call fails.
 """
 
+import contextlib
 import errno
 import itertools
 import json
@@ -24,8 +25,8 @@ LONG_CHANCE = 1 / 20_000  # of a piece. Nothing trims the log, so it must grow s
 class Logger:
     """One open file at a time."""
 
-    def __init__(self, path, mount, folder, client, seed):
-        self.path, self.mount, self.stop, self.client = path, mount, f"{folder}/stop", int(client)
+    def __init__(self, log, mount, folder, client, seed):
+        self.log, self.mount, self.stop, self.client = log, mount, f"{folder}/stop", int(client)
         self.dice = random.Random(f"{seed} buffered {client}")
         self.history = open(f"{folder}/{client}.history", "x", encoding="ascii", buffering=1)
         self.numbers = itertools.count()  # of pieces
@@ -34,6 +35,12 @@ class Logger:
     def note(self, kind, start, result, text):
         print(json.dumps([self.name, kind, start, time.monotonic_ns(), result, text]), file=self.history)
         self.results.append(result)
+
+    def look(self):
+        """Notes the log's end. That shows a sync that has returned too early, even if no crash follows."""
+        start = time.monotonic_ns()
+        with contextlib.suppress(OSError), open(f"{self.log}/next", encoding="ascii") as file:
+            self.note("next", start, "ok", file.read())
 
     def call(self, kind, function, *arguments, text=""):
         """Gives the call's value, or None after an error."""
@@ -69,7 +76,7 @@ class Logger:
         kind, flags = ("sync_write", os.O_SYNC) if (self.client + number) % 4 == 0 else ("write", 0)
         sync_chance = self.dice.choice((0, 0.2, 0.8))  # without fsync, lines pile up during an outage
         flags |= os.O_WRONLY | os.O_APPEND | os.O_CREAT
-        self.handle = self.call("open", os.open, self.path, flags, text=self.mount)
+        self.handle = self.call("open", os.open, f"{self.log}/buffered", flags, text=self.mount)
         if self.handle is None:
             wait(0.2)
             return False
@@ -77,10 +84,14 @@ class Logger:
             known = all(self.write(kind, long and burst == i == 0) for i in range(self.dice.randint(1, 5)))
             if not known or self.dice.random() < sync_chance:
                 self.call("fsync", os.fsync, self.handle)
+                self.look()
+            elif kind == "sync_write":
+                self.look()
             if not known or os.path.exists(self.stop):
                 break
             wait(self.dice.uniform(0, 0.2))
         self.call("close", os.close, self.handle)
+        self.look()
         return set(self.results) == {"ok"}
 
 

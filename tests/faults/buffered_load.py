@@ -49,8 +49,8 @@ class Load:
         """Starts loggers at the mounts that have none."""
         served = [server for server, _ in self.clients]
         for server in [server for server in self.servers() if server not in served] * 2:
-            command = [sys.executable, "-B", f"{HERE}/buffered_client.py", f"{server.mount}/{LOG}/buffered",
-                       server.name, self.folder, str(len(self.clients) + 1), str(self.harness.options.seed)]
+            command = [sys.executable, "-B", f"{HERE}/buffered_client.py", f"{server.mount}/{LOG}", server.name,
+                       self.folder, str(len(self.clients) + 1), str(self.harness.options.seed)]
             self.clients.append((server, subprocess.Popen(command, stdin=subprocess.DEVNULL)))
 
     def running(self):

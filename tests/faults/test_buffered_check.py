@@ -18,6 +18,7 @@ class Promises(unittest.TestCase):
                       ("1.0", "write", 5, 6, "ENOSPC", "1.0:101 b\n1.0:102 c\n"),
                       ("1.0", "write", 7, 8, "ok", "1.0:103 d\n1.0:104 e"), ("1.0", "fsync", 9, 10, "ok", ""),
                       ("1.0", "write", 11, 12, "ok", "1.0:105 f\n1.0:106 g"), ("1.0", "close", 13, 14, "ok", ""),
+                      ("1.0", "next", 15, 16, "ok", "200\n"),
                       ("2.0", "open", 1, 2, "ok", "n2"), ("2.0", "sync_write", 3, 4, "ok", "2.0:0 h\n" + LONG),
                       ("2.0", "close", 5, 6, "ok", ""), ("2.1", "open", 7, 8, "ENOTCONN", "n2"),
                       ("3.0", "open", OPENED, OPENED, "ok", "n3"), ("3.0", "write", OPENED, OPENED, "ok", "3.0:0 i\n")]
@@ -55,6 +56,12 @@ class Promises(unittest.TestCase):
             self.call(kind, "ok", text)
             self.replace("3.0:0 i\n", *filter(None, [text]))
             self.assert_found("lost")
+
+    def test_a_sync_returns_only_once_its_lines_are_in_the_log(self):
+        for kind, short_by, kinds in (("fsync", 0, []), ("fsync", 1, ["early"]), ("close", 1, ["early"])):
+            self.call(kind, "ok")
+            self.call("next", "ok", str(len(self.log) - short_by))
+            self.assert_found(*kinds)
 
     def test_only_fsync_confirms_an_unfinished_line(self):
         for kind, kinds in (("close", []), ("fsync", ["lost"])):
