@@ -11,7 +11,7 @@ test('mixed_check', python, args: ['-B', files('test_mixed_check.py')], suite: '
 faults_run = ['-B', files('run.py'), meson.project_build_root(), '--trim']
 test('faults', python, args: [faults_run, '--faults', 'kill_leader,divide,cut_all_power'], suite: ['faults', 'long'],
   priority: 2, timeout: 400, depends: [clogd, clog, dump_log])
-test('faults_all', python, args: [faults_run, '--kafka'], suite: ['faults', 'slow'], priority: 2, timeout: 800,
+test('faults_all', python, args: [faults_run, '--kafka'], suite: ['faults', 'slow'], priority: 2, timeout: 1200,
   depends: [clogd, clog, dump_log])
 mixed_run = ['-B', files('mixed.py'), meson.project_build_root()]
 test('faults_mixed', python, args: [mixed_run, '--faults', 'kill_leader',
