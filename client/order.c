@@ -84,6 +84,8 @@ static int take_log(const struct order *order, const Clog__V1__CommandResponse *
 		client->table.version = 1; /* 0 would say that the cluster has the first format still */
 	if (rc == 0 && service_command_has_readers(order->row))
 		rc = known_take(&client->readers, command, response, order->answers);
+	if (rc == 0 && command->kind == SERVICE_FIND_READERS)
+		table_know_readers(&client->table, command->log);
 	if (rc == 0 && command->kind == SERVICE_FIND_LOG &&
 	    service_log(&client->service, (uint32_t)response->value, &log) != 0)
 		return -ENOENT; /* it was removed since */

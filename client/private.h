@@ -321,8 +321,7 @@ struct table {
 	uint64_t version;             /* the state's logs_entry */
 	bool partial;                 /* the Watch is in the middle of a report */
 	bool unreported;              /* there may be logs that the current Watch has not reported */
-	bool news;                    /* for service_tell_more */
-	bool list_news;               /* for service_mark_list */
+	bool news, list_news;         /* for service_tell_more and service_mark_list */
 	uint32_t count;               /* besides the default log, */
 	void *names;                  /* and tsearch's tree of those */
 	struct table_row first, *rows[SERVICE_LOG_SLOTS];
@@ -346,6 +345,7 @@ void table_remove(struct table *table, uint32_t id, uint64_t entry);
 void table_learn(struct table *table, uint32_t id, uint64_t next_offset, uint64_t stream_end);
 /* The log has so many records from that offset on, of so many bytes in all. */
 void table_appended(struct table *table, uint32_t id, uint64_t offset, uint32_t count, uint64_t size);
+void table_know_readers(struct table *table, uint32_t id);
 void table_finish(struct table *table);
 
 /* ---- known.c: the named readers that answers have described ---- */

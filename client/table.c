@@ -282,6 +282,13 @@ void table_appended(struct table *table, uint32_t id, uint64_t offset, uint32_t 
 	}
 }
 
+void table_know_readers(struct table *table, uint32_t id)
+{
+	struct table_row *row = row_of(table, id);
+	if (row != NULL)
+		row->log.knows_readers = true;
+}
+
 void table_finish(struct table *table)
 {
 	for (uint32_t slot = 1; slot < SERVICE_LOG_SLOTS; slot++) {

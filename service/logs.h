@@ -42,6 +42,7 @@ struct service_log {
 	const char *configs;
 	bool counts_twice; /* it is or was compacted, so it counts twice towards SERVICE_LOGS_MAX; only at a member */
 	bool has_due;      /* one of its records has had a due time (readers/due.h) */
+	bool knows_readers; /* SERVICE_FIND_READERS has been answered for it; only at a client */
 	SERVICE_LOG_FLAGS(SERVICE_FLAG_FIELD)
 	char name[SERVICE_LOG_NAME_SIZE]; /* last, so that service_log_copy can skip its unused end */
 };

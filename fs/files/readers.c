@@ -30,12 +30,21 @@ void readers_reply_entry(fuse_req_t req, uint32_t log, uint32_t reader)
 		reply_error(req, rc);
 }
 
+/* Without the leader's answer, a member shows the readers that it has. But a client may never have learnt them. */
+static bool lacks_readers(const struct fs *fs, uint64_t node, int status)
+{
+	struct service_log log;
+	return (status == -EHOSTUNREACH || status == -ETIMEDOUT || status == -ESHUTDOWN) && fs->is_client &&
+	       logs_of(fs, node, &log) == 0 && !log.knows_readers;
+}
+
 static void start(struct fs *fs, fuse_req_t req, struct refresh *question)
 {
 	question->command.command.kind = SERVICE_FIND_READERS;
 	question->command.command.log = node_log(&fs->keep, question->node);
-	if (settle_leaderless(fs)) {
-		question->command.answered(&question->command, req, 0);
+	/* A lookup that would fail waits for a leader instead, since it may be the first step of a mkdir. */
+	if (settle_leaderless(fs) && (question->then != NULL || !lacks_readers(fs, question->node, -EHOSTUNREACH))) {
+		question->command.answered(&question->command, req, -EHOSTUNREACH);
 		return;
 	}
 	struct refresh *refresh = malloc(sizeof *refresh);
@@ -58,6 +67,8 @@ static void look_up(struct command *command, fuse_req_t req, int status)
 		reply_error(req, status);
 	else if (service_reader_find(fs->service, command->command.log, refresh->name, &reader) == 0)
 		readers_reply_entry(req, reader.log, reader.id);
+	else if (lacks_readers(fs, refresh->node, status))
+		reply_error(req, -EHOSTUNREACH);
 	else
 		reply_refusal_of(req, refresh->name, -ENOENT, NULL);
 }
@@ -79,6 +90,8 @@ static void open_now(struct command *command, fuse_req_t req, int status)
 		return;
 	if (status == -EACCES)
 		reply_error(req, status);
+	else if (node_kind(refresh->node) == NODE_READERS && lacks_readers(fuse_req_userdata(req), refresh->node, status))
+		reply_error(req, -EHOSTUNREACH);
 	else
 		refresh->then(fuse_req_userdata(req), req, refresh->node, &refresh->file);
 }

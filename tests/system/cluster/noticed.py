@@ -1,6 +1,7 @@
 """What the members of a cluster say when one of them is lost, and when it is back: in the mount, over HTTP, in events.
 How long it took is printed, and not judged; the election timeout is three times clogd's own."""
 
+import errno
 import os
 import re
 import signal
@@ -253,6 +254,32 @@ class Elsewhere(MemberTest):
         self.assertNotEqual(read(mount + "/cluster/n1/lag"), b"0\n")
         self.member.launch()
         until(lambda: shows(b"ok\n", b"leader\n"), 30, "it is over")
+        client.terminate()
+        self.assertEqual(client.wait(30), 0)
+
+    def test_a_mount_without_a_server_denies_no_reader_that_it_has_not_asked_for(self):
+        server = "127.0.0.1:8400"
+        self.member = self.new_member("n1", "--grpc", server)
+        self.member.start()
+        for folder in ("seen/readers/one", "unseen/readers/one", "empty"):
+            os.makedirs(self.member.path(folder))
+        mount = self.member.folder + "/elsewhere"
+        client = self.spawn([clog(), "--server", server, "mount", mount])
+        until(lambda: os.path.exists(mount + "/unseen"), 30, "the mount is there")
+
+        def listing(folder):
+            try:
+                return os.listdir(f"{mount}/{folder}")
+            except OSError as error:
+                return error.errno
+        self.assertEqual((listing("seen/readers"), listing("empty/readers")), (["one"], []))
+        self.member.kill()
+        self.assertEqual(listing("unseen/readers/one"), errno.EHOSTUNREACH)
+        self.assertEqual(listing("unseen/readers"), errno.EHOSTUNREACH)
+        self.assertEqual((listing("seen/readers"), listing("empty/readers"), listing("seen/readers/two")),
+                         (["one"], [], errno.ENOENT))
+        self.member.launch()
+        until(lambda: listing("unseen/readers") == ["one"], 30, "it has learnt the readers")
         client.terminate()
         self.assertEqual(client.wait(30), 0)
 
