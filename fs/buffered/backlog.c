@@ -85,7 +85,7 @@ void backlog_add(struct buffered *file)
 	struct fs *const fs = file->handle.fs;
 	TAILQ_INSERT_TAIL(backlog_files(), file, in_backlog);
 	if (fs->buffered.queued_count++ == 0)
-		timer_set(&fs->timers, &fs->buffered.report, uv_now(fs->timers.loop) + REPORT_MS, report);
+		report(&fs->buffered.report); /* at once, so that 0 bytes always means that nothing waits */
 }
 
 void backlog_remove(struct buffered *file)

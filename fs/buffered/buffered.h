@@ -16,6 +16,7 @@
  *     sender.c      sends a queue's batches, and answers the requests that wait for them
  *     closers.c     remembers which processes have written, since only their close waits
  *     requests.c    the file's operations, and its state in a hand-over
+ *     trial.c       asks at an open whether a client may append, which only its servers know
  *     backlog.c     all open files with queued lines: their metrics, and whether they put a hand-over off
  *
  * May use: core/ and files/. */

@@ -68,6 +68,13 @@ void closers_give_up(struct closers *closers, uint64_t owner);
 /* Forgets the processes whose bytes all lie before that position. */
 void closers_trim(struct closers *closers, uint64_t begin);
 
+/* ---- trial.c ---- */
+
+typedef void (*trial_cb)(fuse_req_t req, uint64_t node, struct fuse_file_info *info, struct auth_principal opener);
+
+/* Calls `then`, unless a server says that this client may not append. Its writes would succeed, and all be lost. */
+void trial_open(struct fs *fs, fuse_req_t req, uint64_t node, struct fuse_file_info *info, trial_cb then);
+
 /* ---- backlog.c ---- */
 
 /* The open files that have lines, in all mounts of this thread. */

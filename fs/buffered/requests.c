@@ -101,15 +101,19 @@ void buffered_resume(struct fs *fs)
 			handle_destroy(fs->handles[number]);
 }
 
-void buffered_open(struct fs *fs, fuse_req_t req, uint64_t node, struct fuse_file_info *info)
+static void open_now(fuse_req_t req, uint64_t node, struct fuse_file_info *info, struct auth_principal opener)
 {
-	(void)fs;
-	struct buffered *const file = handle_create(req, &handle_buffered, node, access_caller(req));
+	struct buffered *const file = handle_create(req, &handle_buffered, node, opener);
 	if (file == NULL)
 		return;
 	begin(file);
 	info->direct_io = 1;
 	handle_open(req, info, &file->handle);
+}
+
+void buffered_open(struct fs *fs, fuse_req_t req, uint64_t node, struct fuse_file_info *info)
+{
+	trial_open(fs, req, node, info, open_now);
 }
 
 /* ---- Writes ---- */

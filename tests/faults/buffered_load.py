@@ -17,7 +17,6 @@ from machine import ask, run, until
 HERE = os.path.dirname(os.path.abspath(__file__))
 LOG = "daemons"
 STUCK_S = 120
-METRIC_LAG_NS = 10**9  # clog_buffered_bytes is updated every 100 ms
 
 
 def events(server, name):
@@ -65,7 +64,7 @@ class Load:
         start, empty = time.monotonic_ns(), []
         for server in self.servers():
             if "clog_buffered_bytes 0" in (ask("cat", f"{server.mount}/status/metrics") or "").splitlines():
-                empty.append((server.name, "empty", start - METRIC_LAG_NS, time.monotonic_ns()))
+                empty.append((server.name, "empty", start, time.monotonic_ns()))
             losses = events(server, "buffered_lost")
             if losses > self.losses[server.name]:
                 self.mounts.append((server.name, "lost", self.looked, time.monotonic_ns()))

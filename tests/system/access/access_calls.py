@@ -117,7 +117,8 @@ ROWS = {
         kafka=[("topic", "LOG"), (admin.DescribeConfigsRequest[0], [(2, "LOG", None)]), ("log_dirs",)],
         clog=["log list", "queue list", "topic list", "topic show LOG"]),
     "append": Row(
-        mount=[("echo", "LOG/append", "x"), ("echo", "LOG/lines", "x"), ("create", "LOG/due/1h", "x")],
+        mount=[("echo", "LOG/append", "x"), ("echo", "LOG/lines", "x"), ("echo", "LOG/buffered", "x"),
+               ("create", "LOG/due/1h", "x")],
         http=['POST / {"record":{"value":"eA=="}}', f'POST {L}/records [{{"value":"eA=="}}]', f"POST {L}/lines {{}}"],
         grpc=[("OpenSession", {"key": 7}),
               *(log(method, record=ONE)

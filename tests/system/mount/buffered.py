@@ -57,6 +57,7 @@ class BufferedTest(member.MemberTest):
         self.set_cap(b"1KiB")
         users.write(self.member.path("web/append"), b"x" * 1023 + b"\n")
         self.assertEqual(scribe.tries("fsync(file)"), errno.ETIMEDOUT)
+        self.assertEqual(metric(self.mount, "clog_buffered_bytes"), 5)
 
     def assert_loss(self, scribe, lines, reason):
         self.assert_told(self.server, "event=buffered_lost", 1)

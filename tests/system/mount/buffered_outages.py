@@ -78,6 +78,18 @@ class Outages(OutageTest):
         self.assert_same(b"".join(line for line in lines if len(line) > 9), numbered(0, (WINDOW >> 10) + 1, 1024),
                          "the long lines")
 
+    def test_a_file_can_be_opened_and_written_during_an_outage(self):
+        self.begin_outage()
+        early = self.scribe()
+        early.write(b"early\n")
+        until(lambda: not os.path.exists(self.mount + "/leader"), what="the mount has no leader")
+        late = self.scribe()
+        late.write(b"late\n")
+        self.end_outage()
+        for scribe in (early, late):
+            scribe.does("close(file)")
+        self.assertEqual(sorted(self.stream().splitlines(keepends=True)), [b"early\n", b"late\n"])
+
     def test_a_killed_leader_costs_no_line(self):
         self.let_lead(self.members[1])
         scribe = self.scribe()
