@@ -70,7 +70,7 @@ class Permissions(member.MemberTest):
 
     def test_a_group_that_may_append_and_read(self):
         self.begin("0660")
-        self.assert_modes(log=0o750, log_records=0o770, log_append=0o660, log_lines=0o660, log_records_0=0o440,
+        self.assert_modes(log=0o770, log_records=0o770, log_append=0o660, log_lines=0o660, log_records_0=0o440,
                           log_stream=0o440, log_follow=0o440, log_next=0o440, log_first=0o640, log_retention=0o640,
                           cluster=0o750, self_role=0o640, self_state=0o440, status_health=0o440)
         written = self.paths("append", "log/append", "log/lines")
@@ -102,7 +102,7 @@ class Permissions(member.MemberTest):
     def test_who_may_only_append_and_who_may_only_read(self):
         self.begin("0624")
         append, stream = self.paths("append", "log/stream")
-        self.assert_modes(log=0o755, log_append=0o664, log_lines=0o664, log_stream=0o404, log_records=0o725)
+        self.assert_modes(log=0o775, log_append=0o664, log_lines=0o664, log_stream=0o404, log_records=0o725)
         self.assert_all(GROUPED, 0, users.write, append)
         self.assert_all(GROUPED, errno.EACCES, users.read, stream)
         self.assert_all((OTHER,), errno.EACCES, users.write, append)
