@@ -180,6 +180,8 @@ static void reopen(struct fs *fs, fuse_req_t req, struct key_file *file, int fla
 		.fh = handle_number(&file->handle), .direct_io = 1, .noflush = !open_writes(flags)};
 	const int rc = flags & O_TRUNC ? key_file_resize(file, 0) : 0;
 	visits_end(fs, req, file->node);
+	if (open_writes(flags))
+		file->handle.kept->key.was_read_only = false;
 	if (rc != 0)
 		reply_error(req, rc);
 	else if (reply_open(req, &info))

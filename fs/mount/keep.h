@@ -155,7 +155,7 @@ FORMAT(keep_lock, 56, AT(token, 0) && AT(grant, 8) && AT(since_ns, 16) && AT(pie
 struct keep_key {
 	uint64_t shown_inos[2]; /* inode numbers that callers have seen for the file (names_note_ino) */
 	bool is_outdated;       /* the file has appended to another writer's value, which its own content lacks */
-	bool was_read_only;     /* it was created by an open that can neither write nor truncate */
+	bool was_read_only;     /* none of its opens, from its creation on, could write or truncate */
 	bool is_unclaimed;      /* it was created with O_EXCL, and has not asked for the lock on its name yet */
 	bool makes_empty;       /* once it has that lock, it stores an empty value */
 };

@@ -2,6 +2,7 @@
 
 import ctypes
 import errno
+import fcntl
 import os
 import subprocess
 import unittest
@@ -284,6 +285,17 @@ class AtAMember(member.MemberTest, Uses):
         write(self.member.path("acl"), b"p, user:61011, *, produce\n")
         calls = [(keys.put, "a", b"3")] + [(os.utime, keys.path("a"), (1, 1))] * 20
         self.assertEqual(set(users.User(61011, 61011).outcomes(calls * 200)), {0})
+
+    def test_a_job_that_was_created_to_be_read_can_be_reopened_locked_and_written(self):
+        os.mkdir(self.member.path("jobs"))
+        first = os.open(self.member.path("jobs/keys/job"), os.O_RDONLY | os.O_CREAT)
+        with open(f"/proc/self/fd/{first}", "wb", buffering=0) as file:
+            os.close(first)
+            read(self.member.path("jobs/next"))  # by now the mount has seen the release
+            file.truncate(0)
+            fcntl.flock(file, fcntl.LOCK_EX)
+            file.write(b"work\n")
+        self.assertEqual(read(self.member.path("jobs/stream")), b"work\n")
 
 
 class SeveralUsers(member.MemberTest):
