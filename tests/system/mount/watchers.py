@@ -260,8 +260,10 @@ class Unprivileged(Watching):
         self.assertIsNone(writer.poll())
         self.assertEqual(outcome(os.stat, self.member.path(".inotify")), errno.ENOENT)
         self.assertEqual({(found.st_uid, stat.S_IMODE(found.st_mode) & 0o027)
-                          for found in map(os.stat, (self.mount, self.member.path("log"), parts, stream))},
+                          for found in map(os.stat, (self.mount, parts, stream))},
                          {(nobody.pw_uid, 0)})
+        found = os.stat(self.member.path("log"))  # in which producers may rename `buffered`
+        self.assertEqual((found.st_uid, stat.S_IMODE(found.st_mode)), (nobody.pw_uid, 0o770))
 
     def test_an_owner_who_would_lose_access_gets_a_warning_instead(self):
         self.start(f"{users.OWNER}:{users.GROUP}", "600")
