@@ -45,6 +45,7 @@ static void timers_closed(uv_handle_t *alarm)
 static void close_session(struct fs *fs)
 {
 	fs->closing = true;
+	uv_poll_stop(&fs->poll); /* or it could queue the task again, which may then outlast this struct */
 	turn_cancel(&fs->serving);
 	if (fs->leaving)
 		keep_fit(&fs->keep);
@@ -96,6 +97,7 @@ static void polled(uv_poll_t *poll, int status, int events)
 {
 	struct fs *fs = poll->data;
 	(void)events;
+	assert(!fs->closing);
 	if (status >= 0) {
 		turn_queue(&fs->serving, TURN_MOUNT);
 		return;
