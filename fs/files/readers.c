@@ -88,12 +88,13 @@ static void open_now(struct command *command, fuse_req_t req, int status)
 	struct refresh *refresh = (struct refresh *)command;
 	if (req == NULL)
 		return;
+	struct fs *const fs = fuse_req_userdata(req);
 	if (status == -EACCES)
 		reply_error(req, status);
-	else if (node_kind(refresh->node) == NODE_READERS && lacks_readers(fuse_req_userdata(req), refresh->node, status))
+	else if (node_kind(refresh->node) == NODE_READERS && lacks_readers(fs, refresh->node, status))
 		reply_error(req, -EHOSTUNREACH);
 	else
-		refresh->then(fuse_req_userdata(req), req, refresh->node, &refresh->file);
+		refresh->then(fs, req, refresh->node, &refresh->file);
 }
 
 void readers_open(struct fs *fs, fuse_req_t req, uint64_t node, struct fuse_file_info *file, readers_open_cb then)
