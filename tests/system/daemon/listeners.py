@@ -13,7 +13,7 @@ import tempfile
 
 import search_path  # noqa: F401
 from cluster import clog
-from crowd import GREETING
+from crowd import GREETING, http_request
 from http_client import Door, client_context
 from member import MemberTest, main, read
 from wait import until
@@ -52,8 +52,8 @@ class Listeners(MemberTest):
     def folder(self, name):
         return os.path.join(self.authority, name)
 
-    def connect(self, name):
-        made = socket.create_connection((HOST, PORTS[name]), 30)
+    def connect(self, name, source=HOST):
+        made = socket.create_connection((HOST, PORTS[name]), 30, (source, 0))
         self.addCleanup(made.close)
         return made
 
@@ -111,12 +111,22 @@ class Listeners(MemberTest):
         self.await_event("event=limit_reached pool=open_files .* holder=cert:app ")
 
     def test_http_lets_further_connections_wait(self):
+        """The crowd makes requests, since a new connection would displace one that has been silent for a second."""
+        def ask():
+            connection = self.connect("http", "127.0.0.2")
+            connection.sendall(http_request("/livez"))
+            return connection
+        self.member.stop()
+        self.member.options += ("--plaintext-from", "127.0.0.2")  # 4,096 handshakes of TLS take too long
+        self.member.start()
         resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
-        crowd = [self.connect("http") for _ in range(4096)]
-        last = self.connect("http")
-        last.sendall(b"GET / HTTP/1.0\r\n\r\n")
-        crowd.pop().close()
-        self.assertIn(b"TLS is required on this port", last.recv(1024))
+        for _ in range(4096):
+            admitted = ask()
+            self.assertEqual(admitted.recv(12), b"HTTP/1.1 200")
+        last = ask()
+        self.await_event("event=limit_reached pool=http_connections ")
+        admitted.close()
+        self.assertEqual(last.recv(12), b"HTTP/1.1 200")
         self.assertEqual(self.refused("crowded"), {})
 
 
