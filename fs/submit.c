@@ -53,6 +53,9 @@ bool submit_may_explain(struct fs *fs)
 
 const char *submit_reason(int status)
 {
+	/* The table's sentence is a member's answer to a client. Here the client is this mount. */
+	if (status == -EREMCHG)
+		return "the cluster was replaced by a restore or recovery";
 	const char *const message = service_error(status)->message;
 	return message != NULL ? message : strerror(-status);
 }

@@ -1,5 +1,6 @@
 """Clients that keep running while a restore or a recovery replaces their cluster."""
 
+import errno
 import os
 import shutil
 
@@ -7,6 +8,7 @@ import search_path  # noqa: F401
 import cluster
 from backup import BackupTest
 from member import main, mounts, read
+from scribe import Scribe, await_backlog
 from wait import until
 
 
@@ -38,6 +40,12 @@ class Restored(ReplacedTest):
 
     count = 1
 
+    def restore(self, backup):
+        """The stopped member comes back as a new cluster."""
+        shutil.rmtree(self.member.data)
+        self.clog("restore", backup, self.member.data, "--name", "n1")
+        self.member.start()
+
     def test_followers_fail_and_a_mount_starts_afresh(self):
         backup, remote = self.member.folder + "/backup", self.member.folder + "/remote"
         self.shell("mkdir mnt/early && echo saved >> mnt/append")
@@ -51,9 +59,7 @@ class Restored(ReplacedTest):
         until(lambda: self.file("tail.out") == self.file("reader.out") == b"saved\nlost\n", what="they follow")
         with open(remote + "/log/append", "ab", buffering=0) as stale:
             self.assertEqual(self.member.stop(), 0)
-            shutil.rmtree(self.member.data)
-            self.clog("restore", backup, self.member.data, "--name", "n1")
-            self.member.start()
+            self.restore(backup)
             self.shell("mkdir mnt/fresh && seq 3 > mnt/log/lines")
             self.assertRaises(OSError, stale.write, b"for the old cluster")
 
@@ -66,6 +72,33 @@ class Restored(ReplacedTest):
         mount.terminate()
         self.assertEqual(mount.wait(30), 0)
         self.assertFalse(mounts(remote))
+
+    def test_lines_that_wait_for_the_old_cluster_are_reported_and_not_sent_to_the_new_one(self):
+        backup, remote = self.member.folder + "/backup", self.member.folder + "/remote"
+        self.shell("echo saved >> mnt/append && mkfifo pipe")
+        self.clog("backup", backup)
+        mount = self.client("mount", "mount", remote)
+        until(lambda: self.file("remote/log/next") == b"1\n", what="it has mounted")
+        scribe = Scribe(self, remote + "/log/buffered")
+        scribe.does("write(file, b'lost\\n'); fsync(file)")
+        piped = self.client("piped", "append", "--lines", "--wait", self.member.folder + "/pipe")
+        with open(self.member.folder + "/pipe", "wb", buffering=0) as pipe:
+            pipe.write(b"lost\n")
+            until(lambda: self.next() == 3)
+            self.assertEqual(self.member.stop(), 0)
+            pipe.write(b"waits\n")
+            scribe.write(b"waits\n")
+            await_backlog(remote, 6)
+            self.restore(backup)
+            self.assert_gives_up("piped", piped, b"2 1\n")
+        for call in "fsync(file)", "close(file)":
+            self.assertEqual(scribe.tries(call), errno.EIO, call)
+        self.assertRegex(self.file("mount.err"), b"event=buffered_lost .* lines=1 reason=.the cluster was replaced")
+        until(lambda: self.file("remote/log/next") == b"1\n", what="the mount shows the new cluster")
+        Scribe(self, remote + "/log/buffered").does("write(file, b'new\\n'); close(file)")
+        self.assert_log([b"saved\n", b"new\n"])
+        mount.terminate()
+        self.assertEqual(mount.wait(30), 0)
 
 
 class Recovered(ReplacedTest):
