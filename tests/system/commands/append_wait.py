@@ -159,14 +159,25 @@ class OneMember(Appending):
         self.assertRegex(command.said(), IN_DOUBT + "stopped by SIGINT")
 
     def test_after_a_signal_it_appends_the_whole_lines_that_have_arrived(self):
-        command = self.connected("--wait")
-        self.suspend(command)
-        command.stdin.write(b"second\nhalf")
-        command.terminate()
-        command.send_signal(signal.SIGCONT)
-        self.assert_ends(command, -signal.SIGTERM)
-        self.assertIn("clog: stdin: 2 lines were appended; stopped by SIGTERM\n", command.said())
-        self.assert_log([b"first\n", b"second\n"])
+        for number in signal.SIGTERM, signal.SIGHUP:
+            command = self.connected("--wait")
+            self.suspend(command)
+            command.stdin.write(b"second\nhalf")
+            command.send_signal(number)
+            command.send_signal(signal.SIGCONT)
+            self.assert_ends(command, -number)
+            self.assertIn(f"clog: stdin: 2 lines were appended; stopped by {number.name}\n", command.said())
+        self.assert_log([b"first\n", b"second\n"] * 2)
+
+    def test_records_in_json_wait_too(self):
+        command = self.begin("--json", "--wait")
+        command.stdin.write(b'{"value": "b25l"}\n')
+        until(lambda: self.next() == 1, what=command.said)
+        self.member.kill()
+        self.feed(command, b'{"value": "dHdv"}\n')
+        self.await_notice(command, "to append ")
+        self.member.start()
+        self.assert_waited_once(command, b"onetwo")
 
     def test_it_does_not_wait_for_a_removed_log(self):
         os.mkdir(self.member.path("gone"))

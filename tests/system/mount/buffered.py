@@ -197,6 +197,16 @@ class Lines(BufferedTest):
         for scribe in scribes:
             scribe.does(f"assert 7 * turns in {expected}")
 
+    def test_a_thousand_open_files_keep_their_lines_whole_and_in_order_through_a_hand_over(self):
+        scribe = self.scribe()
+        scribe.does("files = [os.open(sys.argv[1], os.O_WRONLY) for _ in range(1000)]")
+        scribe.does("for n, one in enumerate(files): write(one, b'%d first\\n%d sec' % (n, n))")
+        self.server.hand_over()
+        scribe.does("for one in files: write(one, b'ond\\n')")
+        scribe.does("for one in files: close(one)")
+        self.assertEqual(sorted(self.stream().splitlines(), key=lambda line: int(line.split()[0])),
+                         [b"%d %s" % (number, word) for number in range(1000) for word in (b"first", b"second")])
+
     def test_a_stop_appends_all_lines_and_pieces(self):
         scribe = self.scribe()
         scribe.does("write(file, numbered(0, 8000, 1000) + b'last')")
