@@ -140,8 +140,8 @@ struct service_watch {
  * its logs end (service_state.settled). Also when the settings or logs_entry have changed. cb may watch, unwatch, read
  * and append. */
 void service_watch(struct service *service, struct service_watch *watch, void (*cb)(void *arg), void *arg);
-/* For a callback of service_watch or service_watch_list: the lowest slot (logs.h) from `slot` on in which, since the
- * last call, a log may have been created, or changed as for service_watch_log. SERVICE_LOG_SLOTS if there is none. */
+/* Tells a callback of service_watch or service_watch_list which logs may have been created since its last call, or have
+ * changed as for service_watch_log. Returns the lowest such slot (logs.h) from `slot` on, or SERVICE_LOG_SLOTS. */
 uint32_t service_changed_slot(const struct service *service, uint32_t slot);
 /* Like service_watch for one log, so that many watches cost nothing while their logs are quiet. cb is called at least
  * when that log has grown, was trimmed or removed, and when service_state.settled or the settings change. */
