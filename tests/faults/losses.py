@@ -68,11 +68,10 @@ def spoil(machine: Machine, path: str, position: int) -> None:
 
 
 def is_readable(path: str, position: int) -> bool:
-    """True when the page can be read, or the file is gone."""
+    """True when the page can be read from the disk, whatever the page cache holds, or the file is gone."""
     try:
-        with open(path, "rb", buffering=0) as file:
-            file.seek(position)
-            file.read(PAGE_SIZE)
+        with open(os.open(path, os.O_RDONLY | os.O_DIRECT), "rb") as file, mmap.mmap(-1, PAGE_SIZE) as aligned:
+            os.preadv(file.fileno(), [aligned], position)
     except OSError:
         return not os.path.exists(path)
     return True
@@ -102,6 +101,7 @@ def bad_sector(harness: Any) -> None:
     if zeros and not is_readable(path, position):
         with open(path, "r+b") as file:
             os.pwrite(file.fileno(), bytes(PAGE_SIZE), position)
+            os.fsync(file.fileno())
 
 
 def lose_last_store(harness: Any) -> None:

@@ -165,12 +165,14 @@ class Machine:
         self.life = None
 
     def kill(self):
-        """As a crash does."""
+        """As a crash does. It may have exited already, as after a power cut, but must not have crashed by itself."""
         self.end_life()
         self.process.kill()
-        self.process.wait(60)
+        status = self.process.wait(60)
         self.process = None
         self.stopped = False
+        if status < 0 and status != -signal.SIGKILL:
+            raise AssertionError(f"{self.name}: clogd has crashed with {signal.Signals(-status).name}")
 
     def stop(self, seconds=60):
         """In order."""

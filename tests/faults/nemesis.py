@@ -50,7 +50,7 @@ def kill_all(harness):
         machine.end_life()
         machine.process.kill()
     for machine in harness.members():
-        machine.process.wait(60)
+        machine.kill()
         machine.start()
 
 
