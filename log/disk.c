@@ -8,6 +8,7 @@
 #include <string.h>
 #include <sys/file.h>
 #include <sys/mman.h>
+#include <sys/param.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
@@ -16,7 +17,9 @@
 #include <unistd.h>
 
 #define CACHE_LINE_SIZE 64u
-#define GATHER_PAGES_MAX 16384u /* from the first piece to the last */
+#define GATHER_PAGES_MAX 16384u  /* from the first piece to the last */
+#define FOLIO_SIZE_MAX 0x200000U /* the largest unit of the page cache, where pages have 4 KiB */
+#define ADVICE_SIZE 0x10000U     /* the kernel cuts longer advice to the device's readahead */
 
 static int disk_open(struct log_disk *disk, const char *path, int flags)
 {
@@ -58,6 +61,16 @@ static ssize_t disk_read(struct log_disk *disk, int handle, void *data, size_t s
 		done += (size_t)count;
 	}
 	return (ssize_t)done;
+}
+
+/* The kernel reads ahead in folios, and fails a whole folio for one bad sector. So drop those, and have the range
+ * cached by advice, which makes single pages. */
+static void disk_isolate(struct log_disk *disk, int handle, size_t size, uint64_t position)
+{
+	const uint64_t begin = position / FOLIO_SIZE_MAX * FOLIO_SIZE_MAX, end = position + size;
+	(void)posix_fadvise(handle, (off_t)begin, (off_t)roundup(end - begin, FOLIO_SIZE_MAX), POSIX_FADV_DONTNEED);
+	for (uint64_t at = position; at < end; at += ADVICE_SIZE)
+		(void)posix_fadvise(handle, (off_t)at, (off_t)MIN(ADVICE_SIZE, end - at), POSIX_FADV_WILLNEED);
 }
 
 static int disk_write(struct log_disk *disk, int handle, const void *data, size_t size, uint64_t position)
@@ -291,6 +304,7 @@ struct log_disk *log_disk_posix(void)
 		.map = disk_map,
 		.unmap = disk_unmap,
 		.gather = disk_gather,
+		.isolate = disk_isolate,
 		.pause = disk_pause,
 	};
 	return &disk;

@@ -69,6 +69,9 @@ struct log_disk {
 	/* Copies pieces of one mapping, given in ascending order and `size` bytes in total, into `data`. Returns false
 	 * unless all of them are cached and readable. */
 	bool (*gather)(struct log_disk *disk, void *data, size_t size, const struct iovec *pieces, size_t count);
+	/* Call it after a read of this range has given -EIO. Reads of single pages then fail only where that page is
+	 * bad, whatever the units of the disk's cache. NULL if they always do. */
+	void (*isolate)(struct log_disk *disk, int handle, size_t size, uint64_t position);
 	/* Sleeps before a failed read is retried. If this is NULL, the log never waits for the disk to recover. */
 	void (*pause)(struct log_disk *disk, unsigned ms);
 };

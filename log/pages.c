@@ -28,6 +28,14 @@ static bool pause_once(struct log_disk *disk)
 	return true;
 }
 
+/* Prepares for reading a range page by page after it has failed, and gives the file's size. */
+static int begin_retry(struct log_disk *disk, int handle, size_t size, uint64_t position, uint64_t *file_size)
+{
+	if (disk->isolate != NULL)
+		disk->isolate(disk, handle, size, position);
+	return disk->size(disk, handle, file_size);
+}
+
 static ssize_t read_patiently(struct log_disk *disk, int handle, void *data, size_t size, uint64_t position)
 {
 	ssize_t count;
@@ -50,7 +58,7 @@ ssize_t pages_read(struct log_disk *disk, int handle, void *data, size_t size, u
 	ssize_t count = disk->read(disk, handle, data, size, position, wait);
 	if (count != -EIO || !wait)
 		return count;
-	const int rc = disk->size(disk, handle, &file_size);
+	const int rc = begin_retry(disk, handle, size, position, &file_size);
 	if (rc != 0)
 		return rc;
 	size_t done = 0;
@@ -74,7 +82,7 @@ int pages_unreadable(struct log_disk *disk, int handle, size_t size, uint64_t po
 		unsigned char byte;
 		uint64_t file_size;
 		ssize_t count = disk->read(disk, handle, &byte, 1, at, true);
-		const int rc = count == -EIO ? disk->size(disk, handle, &file_size) : 0;
+		const int rc = count == -EIO ? begin_retry(disk, handle, 1, at, &file_size) : 0;
 		if (rc != 0)
 			return rc;
 		if (count == -EIO)

@@ -162,6 +162,11 @@ static int pass_sync_folder(struct log_disk *disk, const char *path)
 	return inner(disk)->sync_folder(inner(disk), path);
 }
 
+static void pass_isolate(struct log_disk *disk, int handle, size_t size, uint64_t position)
+{
+	inner(disk)->isolate(inner(disk), handle, size, position);
+}
+
 static void pass_pause(struct log_disk *disk, unsigned ms)
 {
 	inner(disk)->pause(inner(disk), ms);
@@ -179,6 +184,7 @@ void reserve_init(const struct log *log, struct reserve_use *use)
 	                                        .remove = pass_remove,
 	                                        .sync_folder = pass_sync_folder,
 	                                        .resize = drawing_resize,
+	                                        .isolate = log->disk->isolate != NULL ? pass_isolate : NULL,
 	                                        .pause = log->disk->pause != NULL ? pass_pause : NULL},
 	                            .disk = log->disk,
 	                            .folder = log->path,

@@ -231,6 +231,7 @@ folders = {
     'reader_list': 60,
   },
   'storage': {
+    'bad_sector': 60,
     'caps': 120,
     'compaction_disks': 180,
     'compression': 180,
