@@ -87,18 +87,18 @@ class Restored(ReplacedTest):
             until(lambda: self.next() == 3)
             self.assertEqual(self.member.stop(), 0)
             pipe.write(b"waits\n")
-            scribe.write(b"waits\n")
-            await_backlog(remote, 6)
+            scribe.begin("write(file, b'waits'); fsync(file)")
+            await_backlog(remote, 6)  # with the newline that the fsync has added
             self.restore(backup)
             self.assert_gives_up("piped", piped, b"2 1\n")
-        for call in "fsync(file)", "close(file)":
-            self.assertEqual(scribe.tries(call), errno.EIO, call)
-        self.assertRegex(self.file("mount.err"), b"event=buffered_lost .* lines=1 reason=.the cluster was replaced")
-        until(lambda: self.file("remote/log/next") == b"1\n", what="the mount shows the new cluster")
+        self.assertEqual(scribe.outcome(), errno.EIO)
+        until(lambda: self.file("remote/log/next") == b"1\n", what="a new mount shows the new cluster")
+        self.assertEqual(scribe.tries("close(file)"), errno.ENOTCONN)
         Scribe(self, remote + "/log/buffered").does("write(file, b'new\\n'); close(file)")
         self.assert_log([b"saved\n", b"new\n"])
         mount.terminate()
         self.assertEqual(mount.wait(30), 0)
+        self.assertRegex(self.file("mount.err"), b"event=buffered_lost .* lines=1 reason=.the cluster was replaced")
 
 
 class Recovered(ReplacedTest):
