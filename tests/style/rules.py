@@ -8,7 +8,7 @@ import re
 
 FILE_LINES_MAX = 500
 FUNCTION_LINES_MAX = 60
-TOP_FOLDERS_MAX = 15
+TOP_FOLDERS_MAX = 16
 FOLDER_SOURCES_MAX = 40
 
 BASICS = ("error", "buffer", "chain", "state", "clock", "parse", "search", "hash", "json_out", "descriptor", "pool")
@@ -51,7 +51,7 @@ ROOMS = {
     "topic_admin": {"service", "gate"},
     "cmd": None,
     "bench": None,
-    "docs": None,
+    "examples": None,
     "tests": None,
 }
 # Where the rooms are that are not at the top.
@@ -126,7 +126,7 @@ SECOND_DOORS = {
     }.items()
     for part in parts.split()
 }
-OUTSIDE = {"lib", "cmd", "bench", "docs", "tests"}  # no room includes these
+OUTSIDE = {"lib", "cmd", "bench", "examples", "tests"}  # no room includes these
 MAY_INCLUDE_RAFT = {"cluster/raft/raft_core.h"}
 GENERATED = re.compile(r"proto/\w+\.pb-c\.h")  # proto/ has no door: what it gives is made from its .proto files
 CALLER_PRIVATE = {"fs/caller/process.h", "fs/caller/probe.h"}

@@ -181,7 +181,7 @@ class Rules(unittest.TestCase):
             here, there = rules.folder_of(room), rules.folder_of(other)
             include = f'#include "{there}/{other}.h"\n'
             self.assert_breach(f"{here}/one.c", include, 1, f"{here}/ may not depend on {there}/")
-        for other in ("cmd", "tests", "bench", "docs"):
+        for other in ("cmd", "tests", "bench", "examples"):
             self.assert_breach("fs/one.c", f'#include "{other}/{other}.h"\n', 1, f"private to {other}/")
 
     def test_includes_in_their_order(self):
@@ -192,7 +192,7 @@ class Rules(unittest.TestCase):
             ("fs", ("service", "auth", "observe", "error")),
             ("client", ("service", "tls", "proto", "error")),
             ("cmd", ("cluster", "fs", "rpc", "client", "service", "log", "auth", "observe", "error")),
-            ("docs", ("log", "client")),
+            ("examples", ("log", "client")),
         ):
             includes = "".join(f'#include "{rules.folder_of(other)}/{other}.h"\n' for other in others)
             self.assert_fine(f"{rules.folder_of(room)}/one.c", includes)
@@ -227,7 +227,7 @@ class Rules(unittest.TestCase):
     def test_crowded_folders(self):
         self.assertEqual(list(rules.folders([f"log/{i}.c" for i in range(40)] + ["log/a.h", ".ci/run"])), [])
         self.assertIn("log/ has 41 C sources", *rules.folders([f"log/{i}.c" for i in range(41)]))
-        self.assertIn("16 folders", *rules.folders([f"{i}/a" for i in range(16)]))
+        self.assertIn("17 folders", *rules.folders([f"{i}/a" for i in range(17)]))
 
     def test_system_tests_lie_in_folders_and_differ_in_name(self):
         fine = [f"tests/system/{name}" for name in ("meson.build", "a/search_path.py", "b/search_path.py", "a/x.py")]
@@ -339,7 +339,7 @@ class Rules(unittest.TestCase):
         self.assert_fine("docs/commonplace.md", "miscellany\n")
 
     def test_places_that_are_no_room(self):
-        self.assert_breach("examples/append.c", "int a;\n", 1, "none of them")
+        self.assert_breach("docs/append.c", "int a;\n", 1, "none of them")
         self.assert_breach("append.c", "int a;\n", 1, "none of them")
 
     def test_sleeps_in_tests(self):

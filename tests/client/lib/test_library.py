@@ -119,7 +119,7 @@ class Installed(unittest.TestCase):
 
     def test_the_example_does_what_it_shows(self):
         program = os.path.join(self.folder, "example")
-        run(*CC, "-std=c11", "-Wall", "-Wextra", "-Werror", os.path.join(SOURCE, "docs", "client_example.c"), *self.flags,
+        run(*CC, "-std=c11", "-Wall", "-Wextra", "-Werror", os.path.join(SOURCE, "examples", "client_example.c"), *self.flags,
             "-o", program)
         environment = {**os.environ, "LD_LIBRARY_PATH": os.path.dirname(self.find("libclog.so.0.1.0"))}
         address = free_address()
@@ -129,7 +129,7 @@ class Installed(unittest.TestCase):
 
     def test_the_worker_does_what_it_shows(self):
         program = os.path.join(self.folder, "worker")
-        run(*CC, "-std=c11", "-Wall", "-Wextra", "-Werror", os.path.join(SOURCE, "docs", "worker_example.c"), *self.flags,
+        run(*CC, "-std=c11", "-Wall", "-Wextra", "-Werror", os.path.join(SOURCE, "examples", "worker_example.c"), *self.flags,
             "-o", program)
         address = free_address()
         self.start("worked", address)
@@ -139,7 +139,7 @@ class Installed(unittest.TestCase):
 
     def test_the_manuals_command_builds_the_example(self):
         (_, command), = blocks(PAGE)
-        shutil.copy(os.path.join(SOURCE, "docs", "client_example.c"), self.folder)
+        shutil.copy(os.path.join(SOURCE, "examples", "client_example.c"), self.folder)
         run("bash", "-ec", shlex.join(CC) + command.removeprefix("cc"), cwd=self.folder, env=self.environment)
         self.assertIn("libclog.so.0", run("objdump", "-p", self.folder + "/client_example"))
 

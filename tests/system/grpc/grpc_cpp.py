@@ -18,7 +18,7 @@ class Cpp(MemberTest):
     def test_the_example_is_built_as_the_page_says_and_works(self):
         with open(ROOT + "/docs/reference/grpc.md", encoding="utf-8") as page:
             commands = re.search(r"^## C\+\+$.*?\n\n((?:    [^\n]+\n)+)", page.read(), re.M | re.S)[1]
-        for folder in ("docs", "proto"):
+        for folder in ("examples", "proto"):
             os.symlink(f"{ROOT}/{folder}", f"{self.member.folder}/{folder}")
         self.run_program(["bash", "-ec", commands], seconds=BUILD_S)
         self.member.options = ("--grpc", ADDRESS)
