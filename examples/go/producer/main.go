@@ -1,0 +1,97 @@
+// Producer appends each line of stdin as one record, and prints "ID OFFSET". The line's first word is its id.
+// ../../README.md describes the environment.
+package main
+
+import (
+	"bufio"
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/json"
+	"fmt"
+	"io"
+	"log"
+	"net/http"
+	"os"
+	"os/signal"
+	"regexp"
+	"strings"
+	"syscall"
+	"time"
+)
+
+var (
+	urls    = strings.Split(os.Getenv("CLOG_URLS"), ",") // the first one is in use
+	records = "/v1/logs/" + os.Getenv("CLOG_LOG") + "/records"
+	config  = &tls.Config{RootCAs: x509.NewCertPool()}
+	client  = http.Client{Timeout: 15 * time.Second, Transport: &http.Transport{TLSClientConfig: config}}
+	validID = regexp.MustCompile(`^[\w.:-]+$`)
+)
+
+func must[T any](value T, err error) T {
+	if err != nil {
+		log.Fatal(err)
+	}
+	return value
+}
+
+// produce tries the members in turn. The id makes that safe, even if an earlier try was committed.
+func produce(id, record string) uint64 {
+	// Two minutes are well inside the five for which the cluster remembers an id.
+	for start := time.Now(); time.Since(start) < 2*time.Minute; time.Sleep(time.Second) {
+		token := must(os.ReadFile(os.Getenv("CLOG_TOKEN_FILE"))) // each time, so that you can replace it
+		request := must(http.NewRequest("POST", urls[0]+records, strings.NewReader(record)))
+		request.Header.Set("Authorization", "Bearer "+strings.TrimSpace(string(token)))
+		request.Header.Set("Idempotency-Key", id)
+		request.Header.Set("Content-Type", "application/octet-stream")
+		answer, err := client.Do(request)
+		var body []byte
+		if err == nil {
+			body, err = io.ReadAll(answer.Body)
+			answer.Body.Close()
+		}
+		switch {
+		case err != nil && strings.Contains(err.Error(), "x509:"):
+			log.Fatal(err)
+		case err != nil:
+			log.Print(err)
+		case answer.StatusCode == 201:
+			if answer.Header.Get("Clog-Id-Window") == "" {
+				log.Printf("WARNING: ids are off in this cluster, so a retry can duplicate '%s'", id)
+			}
+			var appended struct{ Offset uint64 }
+			err := json.Unmarshal(body, &appended)
+			return must(appended.Offset, err)
+		case answer.StatusCode < 500 && answer.StatusCode != 408 && answer.StatusCode != 429:
+			log.Fatalf("cannot append '%s': %d %s", id, answer.StatusCode, body)
+		default:
+			log.Printf("%s: %d %s", urls[0], answer.StatusCode, body)
+		}
+		urls = append(urls[1:], urls[0])
+	}
+	log.Fatalf("gave up on '%s' after two minutes; it may or may not be in the log", id)
+	return 0
+}
+
+func main() {
+	config.RootCAs.AppendCertsFromPEM(must(os.ReadFile(os.Getenv("CLOG_CA_FILE"))))
+	stop, scanned := make(chan os.Signal, 1), make(chan bool)
+	signal.Notify(stop, syscall.SIGTERM, syscall.SIGINT)
+	input := bufio.NewScanner(os.Stdin)
+	input.Buffer(nil, 1<<20)
+	for len(stop) == 0 {
+		go func() { scanned <- must(input.Scan(), input.Err()) }() // so that a signal ends the wait for input
+		select {
+		case <-stop:
+			return
+		case more := <-scanned:
+			if !more {
+				return
+			}
+		}
+		id, _, _ := strings.Cut(input.Text(), " ")
+		if !validID.MatchString(id) {
+			log.Fatal("invalid line: expected an id of letters, digits and _.:- as its first word")
+		}
+		fmt.Println(id, produce(id, input.Text()+"\n"))
+	}
+}
