@@ -83,6 +83,9 @@ folders = {
     'reload': 120,
     'shared_network': 240,
   },
+  'examples': {
+    'examples': 360,
+  },
   'grpc': {
     'grpc_alone': 120,
     'grpc_cluster': 120,

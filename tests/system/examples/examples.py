@@ -1,0 +1,339 @@
+"""The producers and workers of examples/, with TLS and tokens. Each case runs all four languages side by side."""
+
+import json
+import os
+import signal
+import subprocess
+import sys
+import tempfile
+import threading
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+import search_path  # noqa: F401
+from cluster import ClusterTest
+from http_client import Door, client_context
+from member import main, read
+from relay import Relay, Request, refusal
+from wait import until
+
+EXAMPLES = Path(__file__).resolve().parents[3] / "examples"
+BUILT = tempfile.TemporaryDirectory(prefix="clog-examples.")
+COMMANDS = {
+    "shell": ["sh", f"{EXAMPLES}/shell/ROLE.sh"],
+    "python": [sys.executable, f"{EXAMPLES}/python/ROLE.py"],
+    "node": ["node", f"{EXAMPLES}/node/ROLE.mjs"],
+    "go": [f"{BUILT.name}/ROLE"],
+}
+GRANTS = {"producer": "produce", "worker": "consume"}
+LINES = [f'order-{number} {number} × "tea" at 5% \\n $HOME * \n' for number in range(6)]
+WAIT_S = 60
+
+
+def setUpModule():
+    for role in GRANTS:
+        subprocess.run(["go", "build", "-o", role, f"{EXAMPLES}/go/{role}/main.go"], cwd=BUILT.name, check=True,
+                       env=os.environ | {"GOCACHE": BUILT.name + "/cache", "GOPROXY": "off"})
+
+
+def tearDownModule():
+    BUILT.cleanup()
+
+
+def offsets(lines):
+    """What a producer prints for the first lines of a log."""
+    return [f"{line.split()[0]} {offset}\n" for offset, line in enumerate(lines)]
+
+
+class Program:
+    """A running example, in a process group of its own. It uses the log that is named after its language."""
+
+    def __init__(self, test, language, role, urls, **changes):
+        self.name = f"the {language} {role}"
+        self.folder = Path(tempfile.mkdtemp(dir=test.folder))
+        environment = {"PATH": os.environ["PATH"], "TMPDIR": self.folder, "CLOG_URLS": ",".join(urls),
+                       "CLOG_CA_FILE": test.folder + "/admin/ca.pem", "CLOG_TOKEN_FILE": f"{test.folder}/{role}",
+                       "CLOG_LOG": language, "CLOG_READER": "workers"} | changes
+        with open(self.folder / "out", "wb") as out, open(self.folder / "err", "wb") as err:
+            self.process = test.spawn([word.replace("ROLE", role) for word in COMMANDS[language]], env=environment,
+                                      stdin=subprocess.PIPE, stdout=out, stderr=err, start_new_session=True)
+        test.addCleanup(self.process.stdin.close)
+
+    def feed(self, lines, end=False):
+        try:
+            os.write(self.process.stdin.fileno(), "".join(lines).encode())
+        except BrokenPipeError:  # it has failed already
+            pass
+        if end:
+            self.process.stdin.close()
+        return self
+
+    def printed(self):
+        return read(self.folder / "out").decode(errors="replace").splitlines(keepends=True)
+
+    def said(self):
+        return read(self.folder / "err").decode(errors="replace")
+
+    def wait_for(self, condition, what):
+        def reached():
+            ended = self.process.poll() is not None
+            assert (found := condition()) or not ended, f"{self.name} ended before {what}. It said:\n{self.said()}"
+            return found
+        until(reached, WAIT_S, lambda: f"{self.name}: {what}. It said:\n{self.said()}")
+
+    def is_idle(self):
+        """A shell misses a signal that comes just before it begins to wait for input."""
+        return read(f"/proc/{self.process.pid}/stat").rpartition(b") ")[2].startswith(b"S")
+
+    def expect_end(self, status=0):
+        self.wait_for(lambda: self.process.poll() is not None, "it ends")
+        assert self.process.returncode == status, f"{self.name} ended with {self.process.returncode}:\n{self.said()}"
+        assert sorted(os.listdir(self.folder)) == ["err", "out"], f"{self.name} left a temporary file"
+        return self
+
+    def stop(self):
+        self.process.terminate()
+        return self.expect_end()
+
+
+class ExampleTest(ClusterTest):
+    """Members with a token for each role, and a queue for each language."""
+
+    limit_s = 120
+    election_ms = 1000
+
+    def add_member(self, number, *more):
+        return super().add_member(number, "--http", f"{self.net}.{number}:7480", *more)
+
+    def setUp(self):
+        super().setUp()
+        self.folder = self.authority.name
+        self.cert("client", self.folder + "/ca", "admin", "--out", self.folder + "/admin")
+        self.admin = self.door(self.member, client_context(self.folder + "/admin"))
+        self.anonymous = client_context(authority=self.folder + "/admin")
+        for role, grant in GRANTS.items():
+            made = self.admin.post("/v1/tokens", json.dumps({"name": role, "grants": [grant]}), "application/json")
+            Path(self.folder, role).write_text(made.json["token"] + "\n")
+        for language in COMMANDS:
+            self.admin.create_log(language)
+            self.ask("PUT", language, "/readers/workers")
+            self.ask("PUT", language, "/readers/workers/delivery", "in_flight=4 timeout=30s retry=10ms..10ms")
+        until(self.is_committed, 30, "all members know the tokens and the queues")
+
+    def door(self, member, tls):
+        return Door(f"{self.net}.{member.name[1:]}:7480", tls, WAIT_S)
+
+    def url(self, member):
+        return f"https://{self.net}.{member.name[1:]}:7480"
+
+    def relay(self, member, rule=Request.forward):
+        relay = Relay(self.door(member, self.anonymous), f"{self.folder}/{member.name}", rule)
+        self.addCleanup(relay.close)
+        return relay
+
+    def ask(self, method, log, path, body=None):
+        def answered():
+            answer = self.admin.ask(method, f"/v1/logs/{log}{path}", body, Accept="application/octet-stream, */*")
+            return answer.status not in (503, 504) and answer
+        answer = until(answered, WAIT_S, "there is a leader")
+        self.assertLess(answer.status, 300, answer.body)
+        return answer
+
+    def fill(self, log, jobs):
+        for job in jobs:
+            self.assertEqual(self.admin.post(f"/v1/logs/{log}/records", job.encode()).status, 201)
+
+    def records(self, log):
+        return self.ask("GET", log, "/records?from=0").body.decode().splitlines(keepends=True)
+
+    def reader(self, log, file):
+        """A number from the queue's folder, or None during an election. Polling with TLS would cost far more."""
+        try:
+            return int(read(self.member.path(log, "readers/workers", file)))
+        except OSError:
+            return None
+
+    def in_each_language(self, case):
+        with ThreadPoolExecutor(len(COMMANDS)) as pool:
+            runs = {language: pool.submit(case, language) for language in COMMANDS}
+        for language, run in runs.items():
+            with self.subTest(language):
+                run.result()
+
+
+class ThreeMembers(ExampleTest):
+    def test_a_killed_leader_neither_doubles_a_record_nor_loses_a_job(self):
+        leader = self.leading()
+        others = [member for member in self.members if member is not leader]
+        killed = threading.Event()
+        self.addCleanup(killed.set)
+        appends, receipts = {}, {}
+
+        def start(language):
+            """At the kill, the producer's third record is committed but not confirmed, and the worker owes an ok."""
+            def rule(request):
+                if "/ok?" in request.path:
+                    receipts[language] = request.path
+                elif request.body == LINES[2].encode():
+                    appends[language] = request.forward().status
+                else:
+                    return request.forward()
+                killed.wait()
+                return None
+
+            second = self.relay(others[0])
+            urls = [self.relay(leader, rule).url, second.url, self.url(others[1])]
+            producer, worker = (Program(self, language, role, urls) for role in GRANTS)
+            return producer.feed(LINES), worker, second
+
+        running = {language: start(language) for language in COMMANDS}
+        for language, (producer, worker, _) in running.items():
+            producer.wait_for(lambda: language in appends, "it sends its third record")
+            worker.wait_for(lambda: language in receipts, "it has done a job")
+        victim = self.leading()
+        victim.kill()
+        killed.set()
+        survivors = [member for member in self.members if member.process]
+        self.member = survivors[0]
+        self.admin = self.door(self.member, self.admin.tls)
+
+        def finish(language):
+            producer, worker, second = running[language]
+            producer.wait_for(lambda: len(producer.printed()) == len(LINES) and producer.is_idle(), "all is appended")
+            producer.stop()
+            worker.wait_for(lambda: (self.reader(language, "offset") or 0) >= len(LINES), "all jobs are done")
+            worker.stop()
+            self.assertEqual(set(worker.printed()), set(LINES))
+            self.assertIn(receipts[language], second.paths, "the receipt goes to the next member")
+            self.assertEqual(self.records(language), LINES)
+            until(lambda: self.reader(language, "lag") == 0, WAIT_S, "the queue is empty")
+            self.assertEqual(producer.printed(), offsets(LINES))
+            self.assertNotIn("WARNING", producer.said())
+
+            # A crashed producer is run again on its whole input.
+            again = Program(self, language, "producer", map(self.url, [victim, *reversed(survivors)]))
+            self.assertEqual(again.feed(LINES, end=True).expect_end().printed(), offsets(LINES))
+            self.assertEqual(self.records(language), LINES)
+
+        self.in_each_language(finish)
+
+
+class OneMember(ExampleTest):
+    count = 1
+
+    def interrupted(self, language, role, interrupt, path):
+        """Starts a program that is interrupted during its first request, and must then repeat the first one to path."""
+        started, programs = threading.Event(), []
+
+        def rule(request):
+            if len(relay.paths) == 1:
+                started.wait()
+                interrupt(programs[0].process.pid)
+            if path in request.path and sum(path in earlier for earlier in relay.paths) == 1:
+                return refusal(503)
+            return request.forward()
+
+        relay = self.relay(self.member, rule)
+        programs.append(Program(self, language, role, [relay.url]))
+        started.set()
+        return programs[0]
+
+    def finishes_first(self, interrupt):
+        def case(language):
+            producer = self.interrupted(language, "producer", interrupt, "/records").feed(LINES)
+            self.assertEqual(producer.expect_end().printed(), offsets(LINES[:1]))
+            self.assertEqual(self.records(language), LINES[:1])
+            self.fill(language, LINES[1:2])
+            worker = self.interrupted(language, "worker", interrupt, "/ok?")
+            self.assertEqual(worker.expect_end().printed(), LINES[:1])
+            self.assertEqual(self.reader(language, "lag"), 1)
+
+        self.in_each_language(case)
+
+    def test_sigterm_lets_the_record_and_the_job_finish(self):
+        self.finishes_first(lambda pid: os.kill(pid, signal.SIGTERM))
+
+    def test_so_does_ctrl_c_which_reaches_the_children_too(self):
+        self.finishes_first(lambda pid: os.killpg(pid, signal.SIGINT))
+
+    def test_a_worker_outlasts_an_outage_and_stops_during_one(self):
+        def case(language):
+            self.fill(language, LINES[:1])
+            worker = Program(self, language, "worker", [f"https://{self.net}.1:7481", self.url(self.member)])
+            worker.wait_for(lambda: self.reader(language, "offset") == 1, "the job is done")
+            workers[language] = worker, worker.said()
+
+        def stop(language):
+            worker, said = workers[language]
+            worker.wait_for(lambda: worker.said() != said, "it reports the outage")
+            worker.stop()
+
+        workers = {}
+        self.in_each_language(case)
+        self.member.kill()
+        self.in_each_language(stop)
+
+    def test_temporary_refusals_are_retried_and_missing_ids_are_reported(self):
+        def rule(statuses, request):
+            if statuses:
+                return refusal(statuses.pop())
+            answer = request.forward()
+            del answer.headers["Clog-Id-Window"]
+            return answer
+
+        def case(language):
+            def start(role):
+                statuses = [408, 429, 504]
+                return Program(self, language, role, [self.relay(self.member, lambda it: rule(statuses, it)).url])
+
+            producer, worker = start("producer").feed([LINES[0].rstrip("\n")], end=True), start("worker")
+            self.assertIn("WARNING: ids are off", producer.expect_end().said())
+            worker.wait_for(lambda: self.reader(language, "offset") == 1, "the job is done")
+            self.assertEqual(worker.stop().printed(), LINES[:1])
+
+        self.in_each_language(case)
+
+    def test_a_worker_goes_on_after_a_failed_job_and_a_lost_lease(self):
+        def case(language):
+            def rule(request):
+                if "/ok?" in request.path and not released:
+                    released.append(request.path.replace("/ok?", "/release?"))
+                    self.admin.ask("POST", released[0])
+                    return refusal(409)
+                return request.forward()
+
+            released = []
+            self.ask("PUT", language, "/readers/workers/delivery", "in_flight=4 retry=1h..1h")
+            self.fill(language, ["", LINES[0]])
+            worker = Program(self, language, "worker", [self.relay(self.member, rule).url])
+            worker.wait_for(lambda: self.reader(language, "lag") == 1, "the good job is done")
+            self.assertEqual(worker.stop().printed(), LINES[:1] * 2)
+            self.assertIn("not confirmed", worker.said())
+            self.assertRegex(self.ask("GET", language, "/readers/workers/failing").body.decode(),
+                             "the job is empty|exit status 1")
+
+        self.in_each_language(case)
+
+    def test_mistakes_end_the_program_with_their_cause(self):
+        Path(self.folder, "wrong").write_text("clog_" + "A" * 43 + "\n")
+        self.cert("init", self.member.folder + "/other", "--cluster", "other")
+        mistakes = {"401 .*token": {"CLOG_TOKEN_FILE": self.folder + "/wrong"},
+                    "certificate": {"CLOG_CA_FILE": self.member.folder + "/other/ca.pem"},
+                    "404 .*nowhere": {"CLOG_LOG": "nowhere"},
+                    "/missing": {"CLOG_TOKEN_FILE": self.folder + "/missing"}}
+
+        def case(language):
+            urls = [self.url(self.member)]
+            for role in GRANTS:
+                for cause, changes in mistakes.items():
+                    program = Program(self, language, role, urls, **changes).feed(LINES)
+                    self.assertRegex(program.expect_end(1).said(), cause)
+            program = Program(self, language, "producer", urls).feed([" has no id\n"])
+            self.assertIn("invalid line", program.expect_end(1).said())
+            self.assertEqual(self.records(language), [])
+
+        self.in_each_language(case)
+
+
+if __name__ == "__main__":
+    main()
