@@ -15,7 +15,7 @@ from pathlib import Path
 from urllib.parse import urlsplit
 
 STOP = {signal.SIGTERM, signal.SIGINT}
-tls = ssl.create_default_context(cadata=Path(os.environ["CLOG_CA_FILE"]).read_text())
+tls = ssl.create_default_context(cafile=os.environ["CLOG_CA_FILE"])
 members = deque(http.client.HTTPSConnection(urlsplit(url).netloc, timeout=15, context=tls)
                 for url in os.environ["CLOG_URLS"].split(","))
 

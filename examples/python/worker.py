@@ -13,7 +13,7 @@ from pathlib import Path
 from urllib.parse import urlsplit
 
 READER = f"/v1/logs/{os.environ['CLOG_LOG']}/readers/{os.environ['CLOG_READER']}"
-tls = ssl.create_default_context(cadata=Path(os.environ["CLOG_CA_FILE"]).read_text())
+tls = ssl.create_default_context(cafile=os.environ["CLOG_CA_FILE"])
 members = deque(http.client.HTTPSConnection(urlsplit(url).netloc, timeout=15, context=tls)
                 for url in os.environ["CLOG_URLS"].split(","))
 
@@ -22,8 +22,8 @@ def handle(job: bytes) -> None:
     """Your work goes here; raise an exception if it fails. A job can come twice, so make it safe to repeat."""
     if not job:
         raise ValueError("the job is empty")
-    sys.stdout.buffer.write(job)
-    sys.stdout.flush()
+    with open(sys.stdout.fileno(), "wb", closefd=False) as output:
+        output.write(job)
 
 
 def post(path: str, body: str = "", tries: int = 1) -> tuple[int, str, bytes]:

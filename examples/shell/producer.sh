@@ -16,7 +16,7 @@ append() {
   while [ "$(date +%s)" -lt $deadline ]; do
     token=$(cat "$CLOG_TOKEN_FILE") || exit # each time, so that you can replace it
     # As an argument, the token would show in ps.
-    answer=$(printf '%s\n' "$2" | curl -sS --max-time 15 --cacert "$CLOG_CA_FILE" -H @/dev/fd/3 \
+    answer=$(printf '%s\n' "$2" | curl -sS --proto =https -m 15 --cacert "$CLOG_CA_FILE" -H @/dev/fd/3 \
       -H "Idempotency-Key: $1" -H 'Content-Type: application/octet-stream' --data-binary @- \
       -o "$reply" -w '%{http_code} %header{clog-id-window}' "${urls%%,*}/v1/logs/$CLOG_LOG/records" 3<<END
 Authorization: Bearer $token
@@ -30,6 +30,7 @@ END
         ;;
       0:408* | 0:429* | 0:5*) echo "${urls%%,*}: ${answer% *} $(cat "$reply")" >&2 ;;
       0:*) die "cannot append '$1': ${answer% *} $(cat "$reply")" ;;
+      1:* | 3:*) die "invalid URL '${urls%%,*}' in CLOG_URLS: expected https://HOST:PORT" ;;
       60:* | 77:*) die "${urls%%,*}: cannot verify the certificate" ;;
     esac
     urls=${urls#*,}${urls%%,*},

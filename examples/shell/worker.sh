@@ -22,7 +22,7 @@ post() {
     trap '' INT TERM # Ctrl-C must not end curl
     token=$(cat "$CLOG_TOKEN_FILE") || exit 100 # each time, so that you can replace it
     # As an argument, the token would show in ps.
-    printf 'Authorization: Bearer %s\n' "$token" | curl -sS --max-time 15 --cacert "$CLOG_CA_FILE" -H @- \
+    printf 'Authorization: Bearer %s\n' "$token" | curl -sS --proto =https -m 15 --cacert "$CLOG_CA_FILE" -H @- \
       -H 'Content-Type: application/json' -d "${2:-}" -o "$reply" -w '%{http_code} %header{clog-receipt}' \
       "${urls%%,*}/v1/logs/$CLOG_LOG/readers/$CLOG_READER/$1"
   )
@@ -30,6 +30,7 @@ post() {
     0:2* | 0:409*) status=${answer% *} receipt=${answer#* }; return 0 ;;
     0:408* | 0:429* | 0:5*) echo "${urls%%,*}: ${answer% *} $(cat "$reply")" >&2 ;;
     0:*) die "${urls%%,*}: ${answer% *} $(cat "$reply")" ;;
+    1:* | 3:*) die "invalid URL '${urls%%,*}' in CLOG_URLS: expected https://HOST:PORT" ;;
     60:* | 77:*) die "${urls%%,*}: cannot verify the certificate" ;;
     100:*) die "cannot read the token" ;;
   esac

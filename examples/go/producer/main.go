@@ -40,6 +40,9 @@ func produce(id, record string) uint64 {
 	for start := time.Now(); time.Since(start) < 2*time.Minute; time.Sleep(time.Second) {
 		token := must(os.ReadFile(os.Getenv("CLOG_TOKEN_FILE"))) // each time, so that you can replace it
 		request := must(http.NewRequest("POST", urls[0]+records, strings.NewReader(record)))
+		if request.URL.Scheme != "https" {
+			log.Fatalf("invalid URL '%s' in CLOG_URLS: expected https://HOST:PORT", urls[0])
+		}
 		request.Header.Set("Authorization", "Bearer "+strings.TrimSpace(string(token)))
 		request.Header.Set("Idempotency-Key", id)
 		request.Header.Set("Content-Type", "application/octet-stream")

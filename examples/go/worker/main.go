@@ -46,6 +46,9 @@ func post(path string, body []byte, tries int) (status int, receipt string, data
 	for ; tries > 0; tries-- {
 		token := must(os.ReadFile(os.Getenv("CLOG_TOKEN_FILE"))) // each time, so that you can replace it
 		request := must(http.NewRequest("POST", urls[0]+reader+path, bytes.NewReader(body)))
+		if request.URL.Scheme != "https" {
+			log.Fatalf("invalid URL '%s' in CLOG_URLS: expected https://HOST:PORT", urls[0])
+		}
 		request.Header.Set("Authorization", "Bearer "+strings.TrimSpace(string(token)))
 		request.Header.Set("Content-Type", "application/json")
 		answer, err := client.Do(request)
