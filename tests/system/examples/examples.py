@@ -201,14 +201,14 @@ class ThreeMembers(ExampleTest):
             producer, worker, second = running[language]
             producer.wait_for(lambda: len(producer.printed()) == len(LINES) and producer.is_idle(), "all is appended")
             producer.stop()
-            worker.wait_for(lambda: (self.reader(language, "offset") or 0) >= len(LINES), "all jobs are done")
+            self.assertEqual(self.records(language), LINES)
+            self.assertEqual(producer.printed(), offsets(LINES))
+            self.assertNotIn("WARNING", producer.said())
+
+            worker.wait_for(lambda: self.reader(language, "offset") == len(LINES), "the queue is empty")
             worker.stop()
             self.assertEqual(set(worker.printed()), set(LINES))
             self.assertIn(receipts[language], second.paths, "the receipt goes to the next member")
-            self.assertEqual(self.records(language), LINES)
-            until(lambda: self.reader(language, "lag") == 0, WAIT_S, "the queue is empty")
-            self.assertEqual(producer.printed(), offsets(LINES))
-            self.assertNotIn("WARNING", producer.said())
 
             # A crashed producer is run again on its whole input.
             again = Program(self, language, "producer", map(self.url, [victim, *reversed(survivors)]))
