@@ -5,7 +5,9 @@
  *
  * In a *chain* (client_can_chain) that order always holds, because the leader appends no batch without the one before
  * it. Only a chain's first batch is answered, or waits for a new session. A later one that has failed may just have
- * come too early, so it is sent again under the same numbers once it is the first. */
+ * come too early, so it is sent again under the same numbers once it is the first.
+ *
+ * An append with an id is a batch of its own, and is sent at once. */
 #include "client/layout.h"
 
 #include "proto/log.pb-c.h"
@@ -52,7 +54,7 @@ static void leave_under_way(struct batches *batches, struct batch *batch)
 	*place = batch->next;
 	if (batch->next == NULL)
 		batches->under_way_last = place;
-	batches->under_way_count--;
+	batches->under_way_count -= !batch->has_id;
 }
 
 void batches_init(struct client *client)
@@ -69,6 +71,7 @@ static struct batch *create(const struct service_append *append, enum content co
 		return NULL;
 	batch->size = FRAMING_HEAD_SIZE;
 	batch->content = content;
+	batch->has_id = append->id != NULL;
 	batch->by_key = append->by_key;
 	memcpy(batch->locks, append->locks, sizeof batch->locks);
 	batch->expected = append->expected;
@@ -80,6 +83,7 @@ static struct batch *create(const struct service_append *append, enum content co
 
 static void conclude(struct client *client, struct batch *batch);
 static void send_first(struct client *client);
+static void launch(struct client *client, struct batch *batch);
 
 /* Makes a batch the first of its chain, after the one before it has got this status. */
 static void promote(struct client *client, struct batch *batch, int status)
@@ -104,6 +108,7 @@ static void answer(struct client *client, struct batch *batch, int status, uint6
 	for (struct service_append *append = batch->first, *next; append != NULL; append = next) {
 		next = append->next;
 		append->status = status;
+		append->repeated = batch->repeated;
 		append->first_offset = first_offset + append->place;
 		append->cb(append, append->arg);
 	}
@@ -132,7 +137,7 @@ static struct batch *find_open(struct client *client, const struct service_appen
                                const struct service_batch *records)
 {
 	struct batch *batch = client->batches.newest[append->log % SERVICE_LOG_SLOTS];
-	if (batch == NULL || batch->log != append->log || batch->patience != append->patience)
+	if (batch == NULL || batch->log != append->log || batch->patience != append->patience || append->id != NULL)
 		return NULL;
 	if (append->expected != SERVICE_ANYWHERE || batch->expected != SERVICE_ANYWHERE)
 		return NULL;
@@ -180,6 +185,11 @@ static struct batch *last_under_way(const struct batches *batches)
 /* Queues a new batch; or chains it to the last one, and sends it. */
 static void enter(struct client *client, struct batch *batch)
 {
+	if (batch->has_id) {
+		launch(client, batch);
+		return;
+	}
+	client->batches.newest[batch->log % SERVICE_LOG_SLOTS] = batch;
 	push(&client->batches.waiting_last, batch);
 	struct batch *before = batch->expected == SERVICE_AFTER_PREVIOUS ? last_under_way(&client->batches) : NULL;
 	if (before == NULL)
@@ -198,7 +208,8 @@ int batches_append(struct service *service, struct service_append *append, const
 	struct batches *batches = &client->batches;
 	struct service_log log;
 	const bool named = append->log != SERVICE_DEFAULT_LOG;
-	size_t size = 0, message_size = named ? CLIENT_LOG_SIZE : 0;
+	size_t size = 0,
+	       message_size = (named ? CLIENT_LOG_SIZE : 0) + (append->id != NULL ? LAYOUT_ID_SIZE(append->id) : 0);
 	if (client_refusal(client) != 0)
 		return client_refusal(client);
 	if (append->session != 0 || append->producer.id != 0 ||
@@ -214,6 +225,8 @@ int batches_append(struct service *service, struct service_append *append, const
 	if (service_backlog_admit(&batches->backlog, append, counted) != 0)
 		return -EAGAIN;
 	append->deadline = service_deadline(append->patience, client_now(client), client->deadline_ms);
+	if (append->id != NULL)
+		append->deadline = MIN(append->deadline, client_now(client) + SERVICE_ID_DEADLINE_MS);
 	forget_stale_session(client);
 	struct batch *batch = find_open(client, append, message_size, records);
 	const bool made = batch == NULL;
@@ -228,7 +241,8 @@ int batches_append(struct service *service, struct service_append *append, const
 	}
 	if (made && named)
 		layout_add_log(batch, &log);
-	batches->newest[batch->log % SERVICE_LOG_SLOTS] = batch;
+	if (batch->has_id)
+		layout_add_id(batch, append->id);
 	append->place = batch->count;
 	append->count = count;
 	append->next = NULL;
@@ -263,7 +277,10 @@ static const struct task_kind *kind_of(const struct batch *batch)
 	                                         KIND("ProduceAttributed", "keys and headers"),
 	                                         KIND("ProduceByKey", CLIENT_NO_COMPACTION),
 	                                         KIND("ProduceFenced", CLIENT_NO_LOCKS),
-	                                         KIND("ProduceFenced", "due times")};
+	                                         KIND("ProduceFenced", "due times"),
+	                                         KIND("ProduceOnce", "append ids")};
+	if (batch->has_id)
+		return &kinds[6];
 	if (layout_is_fenced(batch->locks) || batch->content == CONTENT_DUE)
 		return &kinds[layout_is_fenced(batch->locks) ? 4 : 5];
 	return &kinds[batch->by_key ? 3 : batch->content != CONTENT_PLAIN ? 2 : batch->log != SERVICE_DEFAULT_LOG];
@@ -298,7 +315,7 @@ static bool may_go(const struct batches *batches, const struct batch *next)
 	if (batches->under_way_count < CLIENT_BATCHES_MAX)
 		return true;
 	for (const struct batch *batch = batches->under_way; batch != NULL; batch = batch->next)
-		if (batch->log == next->log)
+		if (batch->log == next->log && !batch->has_id)
 			return false;
 	return next->size <= CLIENT_SMALL_SIZE;
 }
@@ -319,16 +336,22 @@ bool client_can_chain(const struct client *client)
 	       batches->backlog.size.total + SERVICE_RECORD_SIZE_MAX <= batches->second_size;
 }
 
+static void launch(struct client *client, struct batch *batch)
+{
+	struct batches *batches = &client->batches;
+	push(&batches->under_way_last, batch);
+	batches->under_way_count += !batch->has_id;
+	batch->sent_ms = client_now(client);
+	batch->flight_size = batches->backlog.size.total;
+	task_begin(&batch->task, client, kind_of(batch));
+}
+
 static void send_first(struct client *client)
 {
 	struct batches *batches = &client->batches;
 	struct batch *batch = take_waiting(batches, &batches->waiting);
 	number(client, batch);
-	push(&batches->under_way_last, batch);
-	batches->under_way_count++;
-	batch->sent_ms = client_now(client);
-	batch->flight_size = batches->backlog.size.total;
-	task_begin(&batch->task, client, kind_of(batch));
+	launch(client, batch);
 }
 
 void batches_turn(struct client *client)
@@ -345,15 +368,16 @@ void batches_turn(struct client *client)
 	}
 }
 
-static int read_offset(const struct task *task, uint64_t *offset)
+static int read_offset(struct batch *batch)
 {
+	const struct task *task = &batch->task;
 	Log__V1__ProduceResponse *response = task_unpack(task, &log__v1__produce_response__descriptor);
 	/* They are appended, and nobody knows where. */
 	if (response == NULL)
 		return -ETIMEDOUT;
-	*offset = response->offset;
-	table_learn(&task->exchange.client->table, ((const struct batch *)task)->log, response->next_offset,
-	            response->stream_end);
+	batch->first_offset = response->offset;
+	batch->repeated = response->repeated;
+	table_learn(&task->exchange.client->table, batch->log, response->next_offset, response->stream_end);
 	log__v1__produce_response__free_unpacked(response, NULL);
 	return 0;
 }
@@ -396,7 +420,7 @@ static void conclude(struct client *client, struct batch *batch)
 		put_back(client, batch);
 		return;
 	}
-	if (status == 0) {
+	if (status == 0 && !batch->has_id) {
 		table_appended(&client->table, batch->log, batch->first_offset, batch->count, batch->stream_size);
 		batches->second_size = batch->flight_size * 1000 / MAX(client_now(client) - batch->sent_ms, 1);
 	}
@@ -406,7 +430,7 @@ static void conclude(struct client *client, struct batch *batch)
 static void done(struct task *task, int status)
 {
 	struct batch *batch = (struct batch *)task;
-	batch->status = status == 0 ? read_offset(task, &batch->first_offset) : status;
+	batch->status = status == 0 ? read_offset(batch) : status;
 	/* Unlike a taken offset, a broken chain may be whole when an earlier try arrives. */
 	if (status == -EEXIST && batch->was_chained && task->doubtful)
 		batch->status = -ETIMEDOUT;

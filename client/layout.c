@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/random.h>
 
 static unsigned char *put_fixed(unsigned char *at, uint64_t value)
 {
@@ -11,7 +12,8 @@ static unsigned char *put_fixed(unsigned char *at, uint64_t value)
 	return at;
 }
 
-/* The tags of ProduceRequest's fields (proto/log.proto): varints are of wire type 0, fixed64 of 1, bytes of 2. */
+/* The tags of ProduceRequest's fields (proto/log.proto): the wire type of varints is 0, of fixed64 1, of bytes 2,
+ * and of fixed32 5. */
 enum {
 	TAG_EXPECTED = 16 << 3 | 0,
 	TAG_SESSION = 17 << 3 | 1,
@@ -23,6 +25,9 @@ enum {
 	TAG_ATTRIBUTES = 24 << 3 | 2,
 	TAG_LOCKS = 25 << 3 | 1,
 	TAG_BY_KEY = 26 << 3 | 0,
+	TAG_ID = 27 << 3 | 2,
+	TAG_ID_SCOPE = 28 << 3 | 2,
+	TAG_ID_CALLER = 29 << 3 | 5,
 };
 
 bool layout_is_fenced(const uint64_t locks[SERVICE_APPEND_LOCKS])
@@ -35,9 +40,11 @@ void layout_prepare(struct task *task)
 {
 	struct batch *batch = (struct batch *)task;
 	unsigned char *at = batch->body + batch->size;
-	at = put_fixed(framing_put_varint(at, TAG_SESSION), batch->session);
-	at = put_fixed(framing_put_varint(at, TAG_SESSION_KEY), batch->session_key);
-	at = framing_put_varint(framing_put_varint(at, TAG_SEQUENCE), batch->sequence);
+	if (!batch->has_id) {
+		at = put_fixed(framing_put_varint(at, TAG_SESSION), batch->session);
+		at = put_fixed(framing_put_varint(at, TAG_SESSION_KEY), batch->session_key);
+		at = framing_put_varint(framing_put_varint(at, TAG_SEQUENCE), batch->sequence);
+	}
 	uint64_t expected = batch->expected;
 	batch->was_chained = batch->before != NULL;
 	if (batch->was_chained)
@@ -89,6 +96,18 @@ static void add_fields(struct batch *batch, unsigned tag, const unsigned char *d
 		data += sizes[i];
 	}
 	batch->size = (size_t)(at - batch->body);
+}
+
+void layout_add_id(struct batch *batch, const struct service_id *id)
+{
+	uint32_t caller;
+	if (getrandom(&caller, sizeof caller, 0) != sizeof caller)
+		caller = 0;
+	const uint32_t scope_size = (uint32_t)strlen(id->principal);
+	add_fields(batch, TAG_ID, id->text.data, &id->text.size, 1);
+	add_fields(batch, TAG_ID_SCOPE, (const unsigned char *)id->principal, &scope_size, 1);
+	const unsigned char *end = mempcpy(framing_put_varint(batch->body + batch->size, TAG_ID_CALLER), &caller, 4);
+	batch->size = (size_t)(end - batch->body);
 }
 
 void layout_add_records(struct batch *batch, const struct service_batch *records)

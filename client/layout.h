@@ -8,6 +8,9 @@
 /* Bytes of the session, its key, two locks, the sequence, the expected offset and by_key, with their tags. */
 #define LAYOUT_NUMBERS_SIZE (4U * (2U + 8U) + 2U * (2U + 10U) + 3U)
 
+/* Bytes of an id, its scope and its caller, with their tags. */
+#define LAYOUT_ID_SIZE(id) (2U * (2U + 2U) + (id)->text.size + strlen((id)->principal) + 2U + 4U)
+
 /* Appends share a batch only if their contents are alike, so that none gets the refusal of another: an older cluster
  * refuses attributes, and a compacted log refuses records without a key. */
 enum content {
@@ -25,6 +28,8 @@ struct batch {
 	size_t stream_size; /* bytes that its records take in the log's stream */
 	uint32_t count;     /* records */
 	enum content content;
+	bool has_id;   /* it is one append with an id, which needs no session and waits for no other batch */
+	bool repeated; /* as in service_append */
 	bool by_key; /* as in service_target */
 	uint64_t locks[SERVICE_APPEND_LOCKS]; /* likewise */
 	uint32_t log;
@@ -41,9 +46,10 @@ struct batch {
 	uint64_t flight_size; /* bytes under way at sent_ms, with its own */
 };
 
-/* Makes room for so many more bytes of fields, which the next two functions add. -ENOMEM. */
+/* Makes room for so many more bytes of fields, which the next three functions add. -ENOMEM. */
 int layout_reserve(struct batch *batch, size_t size);
 void layout_add_log(struct batch *batch, const struct service_log *log);
+void layout_add_id(struct batch *batch, const struct service_id *id);
 void layout_add_records(struct batch *batch, const struct service_batch *records);
 /* Completes the body of a batch's task, before each try. */
 void layout_prepare(struct task *task);

@@ -80,6 +80,8 @@ static int take_log(const struct order *order, const Clog__V1__CommandResponse *
 		client->view.state.level = (unsigned)response->value; /* Watch may bring it later */
 	if (command->kind == SERVICE_COMPRESS) /* likewise */
 		view_learn_compression(client, command->on, response->commit);
+	if (command->kind == SERVICE_IDS) /* likewise */
+		view_learn_ids(client, (uint32_t)command->window_ms, response->commit);
 	if (client->table.version == 0 && response->logs_entry != 0)
 		client->table.version = 1; /* 0 would say that the cluster has the first format still */
 	if (rc == 0 && service_command_has_readers(order->row))
@@ -176,6 +178,7 @@ static struct task_kind kind_of(const struct order *order)
 	const char *const older = kind == SERVICE_DELIVERY || kind == SERVICE_FIND_HOLDERS ? CLIENT_NO_QUEUES
 	                          : kind == SERVICE_RAISE       ? "raising the cluster's format level"
 	                          : kind == SERVICE_COMPRESS    ? "compression"
+	                          : kind == SERVICE_IDS         ? "append ids"
 	                          : kind == SERVICE_REDRIVE     ? "redriving dead letters"
 	                          : kind == SERVICE_FIND_LOCKS  ? CLIENT_NO_LOCKS
 	                          : kind == SERVICE_FENCE       ? "fencing tokens"
@@ -260,15 +263,9 @@ static size_t lay_out_lock(struct order *order, struct service_log *log)
 	return clog__v1__lock_request__pack(&request, order->body + FRAMING_HEAD_SIZE);
 }
 
-static size_t lay_out(struct service *service, struct order *order, struct service_log *log)
+static size_t lay_out_cluster(struct order *order)
 {
 	const struct service_command *command = order->command;
-	if (service_command_has_readers(order->row) || order->row->bit > 0)
-		return lay_out_reader(service, order, log);
-	if (command->kind == SERVICE_FENCE || command->kind == SERVICE_BREAK_LOCKS)
-		return lay_out_lock(order, log);
-	if (changes_method(command) != NULL)
-		return changes_pack_retention(command, log, order->body + FRAMING_HEAD_SIZE);
 	if (command->kind == SERVICE_OPEN_SESSION) {
 		Clog__V1__OpenSessionRequest request = CLOG__V1__OPEN_SESSION_REQUEST__INIT;
 		request.key = command->session_key;
@@ -284,6 +281,22 @@ static size_t lay_out(struct service *service, struct order *order, struct servi
 		request.codec = (char *)service_compression_name(command->on);
 		return clog__v1__compression_request__pack(&request, order->body + FRAMING_HEAD_SIZE);
 	}
+	Clog__V1__IdWindowRequest request = CLOG__V1__ID_WINDOW_REQUEST__INIT;
+	request.window_ms = command->window_ms;
+	return clog__v1__id_window_request__pack(&request, order->body + FRAMING_HEAD_SIZE);
+}
+
+static size_t lay_out(struct service *service, struct order *order, struct service_log *log)
+{
+	const struct service_command *command = order->command;
+	if (service_command_has_readers(order->row) || order->row->bit > 0)
+		return lay_out_reader(service, order, log);
+	if (command->kind == SERVICE_FENCE || command->kind == SERVICE_BREAK_LOCKS)
+		return lay_out_lock(order, log);
+	if (changes_method(command) != NULL)
+		return changes_pack_retention(command, log, order->body + FRAMING_HEAD_SIZE);
+	if (order->row->subject == SERVICE_OF_CLUSTER && order->row->method != NULL)
+		return lay_out_cluster(order);
 	if (order->row->method != NULL) {
 		Clog__V1__LogRequest request = CLOG__V1__LOG_REQUEST__INIT;
 		request.log = log->name;

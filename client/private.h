@@ -379,7 +379,7 @@ struct view {
 	enum client_pace pace, asked_pace; /* by the options; of the Watch that is under way */
 	struct pace_call *pace_call;       /* pace.c's; NULL: the Watch's pace cannot be changed */
 	bool behind;                       /* it has begun to follow, and no state has come since */
-	uint64_t compression_entry;        /* as of which state.compresses is known */
+	uint64_t compression_entry, ids_entry; /* as of which state.compresses and state.id_window_ms are known */
 	uint64_t used_ms;                  /* when a log was last looked at or watched */
 	uint64_t again_ms, wait_ms;
 	uint64_t asked; /* the serial of the server that tells */
@@ -416,8 +416,9 @@ bool view_lost(const struct client *client);
 void view_withhold(struct client *client, unsigned parts, unsigned withheld);
 /* A record with that offset is there. */
 void view_learn(struct client *client, uint32_t log, uint64_t offset);
-/* The switch for compression stood so at that entry. */
+/* The switch for compression, or the window of ids, stood so at that entry. */
 void view_learn_compression(struct client *client, bool on, uint64_t entry);
+void view_learn_ids(struct client *client, uint32_t window_ms, uint64_t entry);
 /* Tells those who watch, if there is something to tell. */
 void view_tell(struct client *client);
 
@@ -493,8 +494,7 @@ extern const struct pool_user client_itself; /* the user of requests that name n
 void client_soon(struct client *client);
 /* What went wrong, at a server or, with NULL, here. */
 void client_say(struct client *client, const struct server *server, const char *sentence);
-/* A time to wait before something is tried again: doubles wait_ms between the two, and gives that, a random part more or
- * less. */
+/* The time to wait before a retry: doubles wait_ms within the two limits, and returns that with some jitter. */
 uint64_t client_wait(struct client *client, uint64_t *wait_ms, uint64_t least_ms, uint64_t most_ms);
 
 #endif

@@ -123,6 +123,14 @@ void view_learn_compression(struct client *client, bool on, uint64_t entry)
 	client->view.state.compresses = on;
 }
 
+void view_learn_ids(struct client *client, uint32_t window_ms, uint64_t entry)
+{
+	if (entry < client->view.ids_entry)
+		return;
+	client->view.ids_entry = entry;
+	client->view.state.id_window_ms = window_ms;
+}
+
 /* The default log as it is told, if it is not older than what was told before, by another. */
 static void take_log(struct client *client, const Clog__V1__State *told)
 {
@@ -133,6 +141,7 @@ static void take_log(struct client *client, const Clog__V1__State *told)
 	state->settings_entry = told->settings_entry;
 	state->settled = !told->unsettled;
 	view_learn_compression(client, told->compresses, told->commit);
+	view_learn_ids(client, told->id_window_ms, told->commit);
 	struct service_log log = {.first_offset = told->first_offset,
 	                          .next_offset = told->next_offset,
 	                          .stream_begin = told->stream_begin,

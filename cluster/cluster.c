@@ -162,6 +162,7 @@ void cluster_advance(struct cluster *cluster)
 	spacing_note(cluster);
 	take_advance(cluster);
 	locking_advance(cluster);
+	ids_advance(cluster);
 	give_on(cluster);
 	append_answer(cluster);
 	reads_answer(cluster);

@@ -118,6 +118,7 @@ struct cluster_options {
 	/* The level of a cluster that has never run: a new one, or a restored one unless its data needs more. With
 	 * bootstrap it is lowered to what all first members understand. 0 means the lowest. */
 	uint32_t level;
+	bool ids;    /* append ids are on in a new cluster, if all its first members know them */
 	bool groups; /* it may coordinate consumer groups, so it looks for their rosters in its log */
 };
 
@@ -169,6 +170,13 @@ static inline bool cluster_is_companion(const char *name)
 static inline bool cluster_is_agenda(const char *name)
 {
 	return strstr(name, "/agenda.") != NULL;
+}
+/* The name under which the log with the receipts of append ids is listed below. Only members have it. */
+#define CLUSTER_RECEIPTS_NAME "clog/ids"
+/* Whether a log below has none of the users' records, nor copies of them. */
+static inline bool cluster_is_internal(const char *name)
+{
+	return cluster_is_agenda(name) || strcmp(name, CLUSTER_RECEIPTS_NAME) == 0;
 }
 #define CLUSTER_ORIGIN_SIZE 21u /* bytes that a copy's attributes have more than the original's */
 /* Writes the attributes of a record's copy, and returns them. */

@@ -213,7 +213,7 @@ int entries_accept(void *arg, struct log_frame *const *frames, size_t count)
 		/* Nothing else is proposed or received while batches are gathered. */
 		assert(count == 1 && log_frame_header(frames[0])->type == LOG_RECORDS);
 		log_tail(cluster->log, &tail);
-		append_accepted(cluster, &tail);
+		append_accepted(cluster, frames[0], &tail);
 	}
 	return rc;
 }

@@ -14,8 +14,9 @@ endif
 cluster_sources = files(
   'audit.c', 'chore.c', 'cluster.c', 'entries.c', 'features.c', 'gently.c', 'inspect.c', 'loop.c', 'open.c', 'ops.c',
   'replay.c', 'timers.c',
-  'append/answer.c', 'append/append.c', 'append/batch.c', 'append/due.c', 'append/forward.c', 'append/level.c',
-  'append/place.c', 'append/produce.c', 'append/propose.c', 'append/spans.c',
+  'append/answer.c', 'append/append.c', 'append/batch.c', 'append/due.c', 'append/forward.c', 'append/ids.c',
+  'append/ids_log.c', 'append/level.c', 'append/place.c', 'append/produce.c', 'append/propose.c', 'append/receipts.c',
+  'append/spans.c',
   'commands/ask.c', 'commands/change.c', 'commands/command.c', 'commands/creation.c', 'commands/effect.c',
   'commands/paging.c', 'commands/promise.c', 'commands/survey.c',
   'core/age.c', 'core/clock.c', 'core/disk.c', 'core/echo.c', 'core/force.c', 'core/guard.c', 'core/lookup.c',
@@ -50,7 +51,8 @@ cluster_sources = files(
   'storage/collect.c', 'storage/reclaim.c', 'storage/refill.c', 'storage/room.c', 'storage/scrub.c',
   'transport/greet.c', 'transport/link.c', 'transport/listen.c', 'transport/notice.c', 'transport/report.c', 'transport/stray.c',
   'transport/transport.c', 'transport/wire.c', 'transport/wire_reader.c')
-cluster_needs = [error_dep, hash_dep, log_dep, service_dep, observe_dep, trace_dep, proto_dep, tls_dep, channel_dep, turn_dep, raft_dep, uv_dep]
+cluster_needs = [error_dep, hash_dep, log_dep, service_dep, observe_dep, trace_dep, proto_dep, tls_dep, channel_dep, turn_dep, raft_dep, uv_dep,
+  dependency('libsodium')]
 
 cluster_lib = static_library('cluster', cluster_sources, include_directories: root, implicit_include_directories: false,
   dependencies: cluster_needs)

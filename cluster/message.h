@@ -21,7 +21,9 @@ enum message_type {
 	MESSAGE_ECHO,
 	MESSAGE_ECHO_RESULT,
 	/* Asked of the leader. Each is answered by a MESSAGE_RESULT with the same request number. */
-	MESSAGE_FORWARD, /* data: a closed frame with the records of a batch; none in a probe, which asks whether that has come */
+	/* data: a closed frame with a batch's records, then the receipts of its ids, if any. A probe has none, and asks
+	 * whether the batch has come. */
+	MESSAGE_FORWARD,
 	MESSAGE_CONTROL, /* data: a command (control.h) */
 	MESSAGE_END,     /* where does the log end now? */
 	MESSAGE_JOIN,    /* data: the member that wants to join, as a configuration of one */
@@ -103,6 +105,7 @@ struct message_request {
 	size_t traces_size; /* bytes */
 };
 #define MESSAGE_VOUCHES 1U /* as the sequence of an END: the request also counts as an ECHO_RESULT (core/echo.c) */
+#define MESSAGE_KNOWS_IDS 1U /* as the sequence of a JOIN: as message_alive.ids */
 #define MESSAGE_ANYWHERE UINT64_MAX
 #define MESSAGE_BY_KEY ((uint64_t)1 << 62) /* is added to an expected offset, from level 4 on: see service_target.by_key */
 
@@ -132,6 +135,8 @@ struct message_alive {
 	bool deaf;          /* it does not hear the receiver */
 	uint32_t voters;    /* how many it wants when it leads */
 	bool probes;        /* it answers a FORWARD without data; not so in version 0.3.0 and before */
+	bool ids;           /* it knows append ids; not so in version 0.6.0 and before */
+	uint32_t id_window_ms; /* their window by its settings; 0: they are off */
 };
 
 struct message {

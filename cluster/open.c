@@ -274,7 +274,8 @@ static int open_machine(struct cluster *cluster, struct clog_error *err)
 static int set_first_level(struct cluster *cluster, struct clog_error *err)
 {
 	const uint32_t level = cluster->members.first_level;
-	return level > 1 ? first_level_set(cluster->log, &cluster->machine, cluster->identity.id, level, err) : 0;
+	const struct first_level first = {cluster->identity.id, level, cluster->members.first_ids};
+	return level > 1 ? first_level_set(cluster->log, &cluster->machine, &first, err) : 0;
 }
 
 int open_founded(struct cluster *cluster, struct clog_error *err)

@@ -12,7 +12,7 @@ static int read_op(struct service *service, struct service_read *asked)
 	/* A spare receives no entries, so its log is out of date. */
 	if (cluster->members.spare)
 		return -EHOSTUNREACH;
-	if (row != NULL && row->is_companion)
+	if (row != NULL && catalog_hides(row))
 		return -EIDRM;
 	if (service_read_is_by_key(asked->kind))
 		return find_op(cluster, asked);

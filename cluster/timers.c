@@ -119,6 +119,7 @@ static const struct periodic_work {
 	TIMER(has_others, mend_look),
 	TIMER(disk_lacks_room, chore_look),
 	TIMER(has_others, repeat),
+	TIMER(ids_busy, in_the_turn),
 	TIMER(is_refreshing, in_the_turn),
 	TIMER(awaits_reclaim, in_the_turn),
 };

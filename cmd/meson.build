@@ -26,7 +26,8 @@ clogd = executable('clogd', 'daemon/clogd.c', 'daemon/disk.c', 'daemon/leave.c',
     tls_dep, trace_send_dep, error_dep, uv_dep, lifecycle_dep])
 
 # The commands of clog apart from what they ask of a server, so that they can be tested with another one.
-clog_commands_lib = static_library('clog_commands', 'commands/append_lines.c', 'commands/clog_acl.c', 'commands/clog_append.c', 'commands/clog_bench.c',
+clog_commands_lib = static_library('clog_commands', 'append/append_lines.c', 'append/append_whole.c',
+  'commands/clog_acl.c', 'commands/clog_append.c', 'commands/clog_bench.c',
   'commands/clog_log.c', 'commands/clog_mount.c', 'commands/clog_read.c', 'commands/clog_status.c', 'commands/clog_token.c', 'commands/histogram.c', 'tool/escape.c', 'tool/input.c', 'tool/json_line.c', 'tool/progress.c', 'commands/load.c', 'commands/members_text.c', 'commands/mount_caveats.c',
   'tool/early.c', 'tool/remote_errors.c',
   'tool/numbers.c', 'tool/output.c', 'tool/ranges.c', 'tool/reader.c', 'tool/record_text.c', 'tool/refuse.c', 'tool/remote.c', 'tool/report.c', 'tool/settings.c', 'tool/suggest.c', 'tool/syntax.c', 'tool/target.c', 'tool/target_file.c', 'tool/nearby.c',
@@ -58,7 +59,7 @@ help_texts = custom_target('help_texts', input: ['../docs/commands.py', 'tool/co
 clog = executable('clog', help_texts, 'backup/backup_check.c', 'backup/backup_fetch.c', 'backup/backup_gap.c', 'backup/backup_jobs.c',
   'backup/backup_kept.c', 'backup/backup_list.c', 'backup/backup_match.c',
   'commands/client_files.c', 'commands/clog.c', 'commands/clog_backup.c', 'commands/cert_notes.c', 'commands/clog_cert.c', 'commands/clog_cluster.c', 'commands/clog_member.c',
-  'commands/clog_compression.c',
+  'commands/clog_compression.c', 'commands/clog_ids.c',
   'commands/clog_raise.c', 'commands/clog_recover.c', 'commands/clog_restore.c', 'commands/clog_verify.c', 'backup/digest.c', 'backup/digest_text.c', 'commands/help.c',
   'tool/advice.c', 'tool/usage.c',
   include_directories: root, implicit_include_directories: false, install: true,

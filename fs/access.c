@@ -129,6 +129,13 @@ int access_take(struct fs *fs, struct auth_principal principal, uint64_t node)
 	return conclude(fs, &caller, gate_take(&caller, log.name));
 }
 
+void access_id(const struct handle *handle, struct service_bytes text, struct service_id *id)
+{
+	struct gate_caller caller;
+	gate_init(&caller, "mount", handle->fs->service, handle->fs->auth, &handle->opener, NULL);
+	gate_id(&caller, text, id);
+}
+
 void access_worker(const struct handle *handle, struct service_worker *worker)
 {
 	struct gate_caller caller;

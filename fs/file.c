@@ -109,6 +109,7 @@ static void read_nothing(struct fs *fs, fuse_req_t req, uint64_t node, size_t si
 
 static const struct file_ops ops_append = {APPENDS, .open = append_open, .read = acknowledgement_answer};
 static const struct file_ops ops_due_file = {APPENDS, .open = due_open, .read = acknowledgement_answer};
+static const struct file_ops ops_once_file = {APPENDS, .read = acknowledgement_answer};
 static const struct file_ops ops_claim = {APPENDS, .read = read_nothing};
 static const struct file_ops ops_lines = {APPENDS, .open = lines_open, .read = acknowledgement_answer, .end = end_line,
                                           .release = lines_release};
@@ -301,19 +302,40 @@ static const struct file_ops ops_readers = {.lookup = readers_lookup,
                                             .list = listing_add_readers,
                                             .open = open_readers,
                                             .read = listing_read};
-/* Creating a file in due/ or records/ appends nothing yet, so it is safe to repeat after a crash. */
+/* Creating a file in due/, once/ or records/ appends nothing yet, so it is safe to repeat after a crash. */
 static const struct file_ops ops_due = {FOLDER, .skips = FILE_SKIPS_ONCE_AT_CREATE, .create = due_create};
+static const struct file_ops ops_once = {FOLDER, .skips = FILE_SKIPS_ONCE_AT_CREATE, .create = once_create};
 static const struct file_ops ops_records = {FOLDER, .skips = FILE_SKIPS_ONCE_AT_CREATE, .lookup = records_lookup,
                                             .create = claim_create, .list = listing_add_records};
 
 const struct file_ops *const file_table[OPS_COUNT] = {
-	[OPS_NONE] = &ops_none,         [OPS_FOLDER] = &ops_folder,   [OPS_TOP] = &ops_top,
-	[OPS_LOG] = &ops_log,           [OPS_RECORDS] = &ops_records, [OPS_PARTS] = &ops_parts,
-	[OPS_SINCE] = &ops_since,       [OPS_DUE] = &ops_due,         [OPS_READERS] = &ops_readers,
-	[OPS_CLUSTER] = &ops_cluster,   [OPS_TEXT] = &ops_text,       [OPS_SETTING] = &ops_setting,
-	[OPS_DRAFT] = &ops_draft,       [OPS_HOLDERS] = &ops_holders, [OPS_SKIP] = &ops_skip,
-	[OPS_APPEND] = &ops_append,     [OPS_LINES] = &ops_lines,     [OPS_CLAIM] = &ops_claim,
-	[OPS_DUE_FILE] = &ops_due_file, [OPS_RECORD] = &ops_record,   [OPS_STREAM] = &ops_stream,
-	[OPS_PART] = &ops_part,         [OPS_FOLLOW] = &ops_follow,   [OPS_JOB] = &ops_job,
-	[OPS_KEYS] = &ops_keys,         [OPS_KEY] = &ops_key,         [OPS_BUFFERED] = &ops_buffered,
+	[OPS_NONE] = &ops_none,
+	[OPS_FOLDER] = &ops_folder,
+	[OPS_TOP] = &ops_top,
+	[OPS_LOG] = &ops_log,
+	[OPS_RECORDS] = &ops_records,
+	[OPS_PARTS] = &ops_parts,
+	[OPS_SINCE] = &ops_since,
+	[OPS_DUE] = &ops_due,
+	[OPS_READERS] = &ops_readers,
+	[OPS_CLUSTER] = &ops_cluster,
+	[OPS_TEXT] = &ops_text,
+	[OPS_SETTING] = &ops_setting,
+	[OPS_DRAFT] = &ops_draft,
+	[OPS_HOLDERS] = &ops_holders,
+	[OPS_SKIP] = &ops_skip,
+	[OPS_APPEND] = &ops_append,
+	[OPS_LINES] = &ops_lines,
+	[OPS_CLAIM] = &ops_claim,
+	[OPS_DUE_FILE] = &ops_due_file,
+	[OPS_RECORD] = &ops_record,
+	[OPS_STREAM] = &ops_stream,
+	[OPS_PART] = &ops_part,
+	[OPS_FOLLOW] = &ops_follow,
+	[OPS_JOB] = &ops_job,
+	[OPS_KEYS] = &ops_keys,
+	[OPS_KEY] = &ops_key,
+	[OPS_BUFFERED] = &ops_buffered,
+	[OPS_ONCE] = &ops_once,
+	[OPS_ONCE_FILE] = &ops_once_file,
 };

@@ -101,9 +101,12 @@ enum node_kind {
 	NODE_LOG_HELP, /* links to it */
 	NODE_READER_HELP,
 	NODE_BUFFERED, /* number: as of append */
+	NODE_ONCE,
+	NODE_ONCE_FILE, /* number: as of append */
+	NODE_IDS,
 	NODE_KIND_LIMIT,
 };
-_Static_assert(NODE_COMPRESSION == 56 && NODE_BUFFERED == 72,
+_Static_assert(NODE_COMPRESSION == 56 && NODE_IDS == 75,
                "other versions use these numbers: add new ones at the end");
 
 #define NODE_KIND_BITS 6
@@ -119,6 +122,7 @@ enum node_ops {
 	OPS_PARTS,
 	OPS_SINCE,
 	OPS_DUE,
+	OPS_ONCE,
 	OPS_READERS,
 	OPS_CLUSTER,
 	OPS_TEXT,
@@ -131,6 +135,7 @@ enum node_ops {
 	OPS_BUFFERED,
 	OPS_CLAIM,
 	OPS_DUE_FILE,
+	OPS_ONCE_FILE,
 	OPS_RECORD,
 	OPS_STREAM,
 	OPS_PART,
@@ -182,7 +187,7 @@ bool node_is_since(uint64_t id);
 /* Whether it is a reader's folder or a file in one; whether it is a log's or a reader's follow. */
 bool node_is_of_reader(uint64_t id);
 bool node_is_follow(uint64_t id);
-/* Whether a write to it appends records: append, lines, buffered, and what is created in records/ or due/. */
+/* Whether a write to it appends records: append, lines, buffered, and what is created in records/, due/ or once/. */
 bool node_appends(uint64_t id);
 /* The log, the number and the st_ino of any node. A log's named files, records and parts have the same st_ino on every
  * mount. All but those of parts are below 2^53, so that JavaScript can tell them apart. All nodes of a log's append

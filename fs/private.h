@@ -209,6 +209,7 @@ bool access_is_revoked(const struct handle *handle);
 int access_take(struct fs *fs, struct auth_principal principal, uint64_t node);
 /* Describes the opener of a file that holds a reader or takes its records. Its pid is in the keep_file. */
 void access_worker(const struct handle *handle, struct service_worker *worker);
+void access_id(const struct handle *handle, struct service_bytes text, struct service_id *id); /* gate_id for it */
 /* A local user as a user of pools (base/pool/pool.h). */
 struct pool_user access_user(const struct fs *fs, uid_t uid);
 /* Likewise the user who has made a request; without one, the mount itself. */
@@ -351,6 +352,7 @@ struct submit {
 	struct handle *handle; /* that it comes by: kept as long as this */
 	uint64_t expected;     /* the offset of the first record; SERVICE_ANYWHERE: any */
 	struct service_bytes attributes; /* of a single record, encoded; borrowed by submit_start */
+	const struct service_id *id;     /* NULL: none; likewise */
 	/* Of `buffered`: its own timeout, with which it is also sent during a stop; and whether its last try was refused. */
 	const struct service_patience *patience;
 	bool is_repeat;

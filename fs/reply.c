@@ -12,6 +12,10 @@ int reply_errno(int error)
 		return EHOSTUNREACH;
 	case -EBADMSG:
 		return EIO;
+	case -ENOPROTOOPT:
+		return EOPNOTSUPP;
+	case -ETOOMANYREFS: /* not EAGAIN, after which some programs wait for a wakeup */
+		return ENOBUFS;
 	default:
 		return -error;
 	}

@@ -131,6 +131,7 @@ int submit_start(struct submit *submit, struct fs *fs, fuse_req_t req, const voi
 	                                    attributes->size > 0 ? &attributes->size : NULL};
 	const struct service_target target = {.log = node_log(&fs->keep, submit->handle->kept->node),
 	                                      .expected = submit->expected,
+	                                      .id = submit->id,
 	                                      .user = access_user(fs, submit->handle->opener.uid),
 	                                      .patience = submit->patience != NULL ? submit->patience : usual};
 	int rc = service_append_to(fs->service, &submit->append, &target, &batch, append_answered, submit);

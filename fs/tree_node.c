@@ -28,6 +28,7 @@ uint64_t tree_number(struct fs *fs, enum node_kind kind)
 	case NODE_BUFFERED:
 	case NODE_CLAIM:
 	case NODE_DUE_FILE:
+	case NODE_ONCE_FILE:
 	case NODE_KEY:
 		/* Give each lookup a fresh node, because the kernel allows only one write at a time per node. */
 		return fs->keep.head->lookups = (fs->keep.head->lookups + 1) & NODE_NUMBER_MAX;

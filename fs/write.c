@@ -22,6 +22,8 @@ int write_try(struct fs *fs, const struct write *write)
 	case NODE_APPEND:
 	case NODE_DUE_FILE:
 		return append_write(fs, write);
+	case NODE_ONCE_FILE:
+		return once_write(fs, write);
 	case NODE_LINES:
 		return lines_write(fs, write);
 	case NODE_BUFFERED:

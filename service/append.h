@@ -12,6 +12,7 @@
 #include <stdint.h>
 
 struct service;
+struct service_id;
 
 #define SERVICE_RECORD_SIZE_MAX 1044480u   /* bytes in a record: 255 pages */
 #define SERVICE_BATCH_COUNT_MAX (2u << 20) /* records in one append */
@@ -53,11 +54,14 @@ struct service_append {
 	 * an older version or cannot be asked).
 	 * Of a producer: -EALREADY (older than the batches that are remembered), -EILSEQ (a gap before its
 	 * sequence), -EKEYREVOKED (a lower epoch), -ENOKEY (its earlier batches may be forgotten, or missing: see
-	 * `oldest`). Unknown, they may yet be found in the log: -ETIMEDOUT (the deadline passed, or a session that knew
+	 * `oldest`). With an id: -ENOPROTOOPT (ids are off), -ETOOMANYREFS (the window has too many), -EREMOTEIO (their
+	 * receipts are damaged), -EMLINK (there are too many logs to add one for receipts), -EDQUOT and -ERANGE.
+	 * Unknown, they may yet be found in the log: -ETIMEDOUT (the deadline passed, or a session that knew
 	 * has ended), -ECONNABORTED (the service failed). */
 	int status;
 	uint64_t first_offset;
 	uint32_t count;
+	bool repeated; /* with an id: an earlier append has stored the records, and this one has stored nothing */
 	/* The tracing span of the user's request, which becomes the parent of the append's spans. It is all zeros after
 	 * service_append_to. A caller that traces sets it once that has returned SERVICE_PENDING. */
 	struct trace_scope span;
@@ -77,6 +81,7 @@ struct service_append {
 	const struct service_patience *patience;
 	uint32_t log;
 	const struct pool_user *user; /* the target's; valid only during service_append_to */
+	const struct service_id *id;  /* likewise */
 	struct pool_charge count_charge, size_charge;
 	uint32_t run, place; /* its run of records in the batch, and its index in that run */
 };
@@ -114,6 +119,7 @@ struct service_target {
 	/* Tokens of locks on keys of that log (locks.h), or 0. The append fails with -ENOLCK unless all of them are
 	 * still held. Cannot be combined with a producer. */
 	uint64_t locks[SERVICE_APPEND_LOCKS];
+	const struct service_id *id; /* NULL: none. Excludes a session, a producer, an expected offset and locks */
 	struct pool_user user; /* the principal whose share of the queue the append takes */
 };
 /* The records of an append. */
@@ -145,7 +151,8 @@ void service_builder_finish(struct service_builder *builder);
 
 /* Appends a batch: consecutive offsets, all or none. target and batch, with its bytes, are borrowed for the call.
  * Always PENDING or an error: -EMSGSIZE (a record or the batch is too large), -E2BIG (a record's attributes are),
- * -EINVAL (count is 0 or over SERVICE_BATCH_COUNT_MAX; malformed attributes, or a null value that has bytes), -EAGAIN
+ * -EINVAL (count is 0 or over SERVICE_BATCH_COUNT_MAX; malformed attributes, a null value that has bytes, or
+ * an invalid id), -EAGAIN
  * (the queue is full; when it has drained, service_ready's callback is called), -ESHUTDOWN (the service is stopping,
  * its disk failed, or the member was removed), -EIDRM, -ENOMEM, -ENODATA (the log is compacted, and a record has no
  * key), -EDQUOT (service_log_refuses), -ERANGE (retention by age would drop a record before it is due). A client gives

@@ -104,6 +104,13 @@ static int check_attributes(const struct service_batch *batch)
 	return 0;
 }
 
+static bool id_is_valid(const struct service_target *target)
+{
+	return service_id_fits(target->id->text.size) && target->id->scope.size <= SERVICE_ID_PRINCIPAL_SIZE &&
+	       target->session == NULL && target->producer == NULL && target->expected == SERVICE_ANYWHERE &&
+	       (target->locks[0] | target->locks[1]) == 0;
+}
+
 int service_append_to(struct service *service, struct service_append *append, const struct service_target *target,
                       const struct service_batch *batch, service_append_cb cb, void *arg)
 {
@@ -111,6 +118,7 @@ int service_append_to(struct service *service, struct service_append *append, co
 	*append = (struct service_append){.log = target->log, .expected = target->expected, .cb = cb, .arg = arg};
 	append->patience = target->patience;
 	append->user = &target->user;
+	append->id = target->id;
 	append->by_key = target->by_key && target->expected != SERVICE_ANYWHERE;
 	memcpy(append->locks, target->locks, sizeof append->locks);
 	if (session != NULL) {
@@ -128,7 +136,7 @@ int service_append_to(struct service *service, struct service_append *append, co
 		    append->producer.sequence > INT32_MAX || (target->locks[0] | target->locks[1]) != 0)
 			return -EINVAL;
 	}
-	if (batch->count == 0 || batch->count > SERVICE_BATCH_COUNT_MAX)
+	if (batch->count == 0 || batch->count > SERVICE_BATCH_COUNT_MAX || (target->id != NULL && !id_is_valid(target)))
 		return -EINVAL;
 	for (uint32_t i = 0; i < batch->count; i++)
 		if (batch->sizes[i] > SERVICE_RECORD_SIZE_MAX)

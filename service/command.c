@@ -44,6 +44,7 @@ static const struct service_command_row rows[SERVICE_COMMAND_KINDS] = {
 	ROW(PLACES, "places", NULL, CLUSTER, NOBODY, false, true, 2),
 	ROW(RAISE, "raise", RPC "RaiseLevel", CLUSTER, ADMIN, false, true, 3),
 	ROW(COMPRESS, "compression", RPC "SetCompression", CLUSTER, ADMIN, false, true, 4),
+	ROW(IDS, "ids", RPC "SetIdWindow", CLUSTER, ADMIN, false, true, SERVICE_IDS_LEVEL),
 	ROW(NEW_PRODUCER, "new_producer", NULL, CLUSTER, NOBODY, false, true, 3),
 	ROW(COMMIT, "commit", NULL, CLUSTER, NOBODY, false, false, 3), /* gate_commit judges each of its rows */
 	ROW(ROSTERS, "rosters", NULL, CLUSTER, NOBODY, false, false, 1),

@@ -75,6 +75,9 @@ enum service_command_kind {
 	/* Raises the cluster's level if that is lower. -EINVAL: no such level. -EPROTONOSUPPORT as for CREATE_LOG. */
 	SERVICE_RAISE,
 	SERVICE_COMPRESS,     /* turns the cluster's compression on or off. Raises the level; errors as for RAISE */
+	/* Sets the window of append ids (ids.h); 0 turns them off, and forgets them. -EINVAL: out of range. Turning them
+	 * on needs every member, and raises the level, with the errors of RAISE. */
+	SERVICE_IDS,
 	SERVICE_NEW_PRODUCER, /* issues an id for struct service_producer. Raises the level; errors as for CREATE_LOG */
 	SERVICE_COMMIT,       /* a consumer group's offsets: creates or moves its readers in many logs (readers.h) */
 	SERVICE_ROSTERS,      /* stores the members of consumer groups (rosters.h) */
@@ -224,6 +227,7 @@ struct service_command {
 		bool on;                          /* COMPRESS, and the kinds that set a flag */
 		enum service_role role;           /* SET_ROLE */
 		uint64_t level;                   /* RAISE */
+		uint64_t window_ms;               /* IDS */
 		uint64_t session_key;             /* OPEN_SESSION: a secret random number, not 0 */
 		struct service_holder *holders;   /* FIND_HOLDERS: the caller's array of SERVICE_HOLDERS_MAX */
 		uint64_t lock_token;              /* FENCE: service_lock.token */

@@ -2,6 +2,7 @@
 #include "service/errors.h"
 
 #include "service/attributes.h"
+#include "service/ids.h"
 #include "service/readers/due.h"
 
 #include <string.h>
@@ -83,6 +84,12 @@ static const struct service_error errors[] = {
 	{CODE(ENOBUFS), 507, 8, "the log has too many keys to index (at most 1,048,576 keys or 128 MiB)",
          "delete some keys and compact the log, or read it by offset"},
 	{CODE(ESRCH), 404, 5, "no such holder of a lock on that key", "see the log's /locks for the current holders"},
+	{CODE(ENOPROTOOPT), 409, 9, SERVICE_IDS_OFF,
+         "if they are on, upgrade the leader; without an id, a retry may store the records twice"},
+	{CODE(ETOOMANYREFS), 503, 8, SERVICE_IDS_FULL,
+         "try again later, send more records with each id, or shorten the window with 'clog ids'"},
+	{CODE(EREMOTEIO), 503, 14, "the leader's list of recent append ids is corrupt",
+         "try again later; ids work again when the list is repaired, or at the latest after one window"},
 	{CODE(ECANCELED), 0, 0, "an administrator broke the lock", NULL},
 	{CODE(ENOLCK), 0, 9, "the write was rejected because the client no longer holds the lock", NULL},
 	{CODE(EKEYEXPIRED), 0, 10, "the producer session has expired", NULL},

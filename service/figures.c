@@ -53,6 +53,7 @@ static void add_state(struct figures *figures, const struct service_state *state
 	add(figures, "is_leader", led && state->leader == state->self);
 	add(figures, "level", state->level);
 	add(figures, "compression", state->compresses);
+	add(figures, "id_window_seconds", state->id_window_ms / 1e3);
 	add(figures, "term", (double)state->term);
 	add(figures, "commit_entry", (double)state->commit);
 	add(figures, "unconfirmed_reads_total", (double)state->unconfirmed);

@@ -110,6 +110,8 @@ static const char *novelty_of(const struct service_command *command)
 		return "compaction";
 	if (command->kind == SERVICE_COMPRESS)
 		return "compression";
+	if (command->kind == SERVICE_IDS)
+		return "append ids";
 	if (command->kind == SERVICE_SET)
 		return "the right 'read'";
 	if (command->kind == SERVICE_CONFIGURE)
@@ -227,6 +229,13 @@ static const char *name_obstacle(struct service *service, const struct service_c
 	return text;
 }
 
+static const char *argument_flaw(struct service *service, const struct service_command *command,
+                                 char text[SERVICE_REASON_SIZE])
+{
+	return command->kind == SERVICE_IDS ? "invalid window: expected 0, or a duration from 5m to 1d"
+	                                    : service_change_flaw(service, command, text);
+}
+
 const char *service_log_reason(struct service *service, const struct service_command *command, int status,
                                char text[SERVICE_REASON_SIZE])
 {
@@ -237,8 +246,8 @@ const char *service_log_reason(struct service *service, const struct service_com
 		return service_level_reason(service, command, status, text);
 	if (command->kind == SERVICE_REDRIVE && service_redrive_reason(service, command, status) != NULL)
 		return service_redrive_reason(service, command, status);
-	if (status == -EINVAL && service_change_flaw(service, command, text) != NULL)
-		return service_change_flaw(service, command, text);
+	if (status == -EINVAL && argument_flaw(service, command, text) != NULL)
+		return argument_flaw(service, command, text);
 	if (service_command_has_readers(row) && reader_reason(command, status) != NULL)
 		return reader_reason(command, status);
 	switch (status) {

@@ -6,6 +6,7 @@
 
 #include <assert.h>
 #include <errno.h>
+#include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -34,12 +35,15 @@ bool service_is_key(const char *key, size_t size)
 const char *service_full_sentence(struct service *service, const struct service_command *command)
 {
 	struct service_setting all[SERVICE_SETTINGS_MAX];
-	if (command->kind != SERVICE_SET)
+	const bool sets = command->kind == SERVICE_SET;
+	if (!sets && command->kind != SERVICE_IDS)
 		return "the cluster is out of disk space";
 	const size_t found = service_settings(service, all, SERVICE_SETTINGS_MAX);
-	size_t count = 1, sum = strlen(command->set.key) + command->set.size + SERVICE_SETTING_OVERHEAD;
+	const char *const key = sets ? command->set.key : SERVICE_IDS_KEY;
+	const size_t size = sets ? command->set.size : (size_t)snprintf(NULL, 0, "%" PRIu64, command->window_ms);
+	size_t count = 1, sum = strlen(key) + size + SERVICE_SETTING_OVERHEAD;
 	for (size_t i = 0; i < found && i < SERVICE_SETTINGS_MAX; i++) {
-		if (strcmp(all[i].key, command->set.key) == 0)
+		if (strcmp(all[i].key, key) == 0)
 			continue;
 		count++;
 		sum += strlen(all[i].key) + all[i].size + SERVICE_SETTING_OVERHEAD;

@@ -14,6 +14,7 @@
 #include "service/command.h"
 #include "service/compression.h"
 #include "service/health.h"
+#include "service/ids.h"
 #include "service/levels.h"
 #include "service/logs.h"
 #include "service/read.h"
@@ -52,6 +53,7 @@ struct service_state {
 	uint64_t cluster;                 /* its id, which a restore or a recovery changes; 0: not known yet */
 	unsigned level;                   /* of the formats that the cluster writes (levels.h); 0: not known */
 	bool compresses;                  /* the switch of compression.h is on */
+	uint32_t id_window_ms;            /* for appends with ids (ids.h); 0: they are off, or the leader is older */
 	bool roles_withheld;              /* SERVICE_WITHHELD_ROLES: the voters below may be worse off */
 	uint64_t self;                    /* this member's id */
 	uint64_t leader;                  /* its id, 0 while there is none */
@@ -189,7 +191,7 @@ struct service_figure {
 #define SERVICE_FIGURE_READERS_MAX 100
 #define SERVICE_FIGURE_QUEUES_MAX 50 /* and so many each of those that fail, are paused, or have dead letters */
 #define SERVICE_FIGURES_MAX                                                                                            \
-	(27 + 3 * SERVICE_MEMBERS_MAX + 4 * SERVICE_FIGURE_LOGS_MAX + 25 * SERVICE_FIGURE_READERS_MAX +                \
+	(28 + 3 * SERVICE_MEMBERS_MAX + 4 * SERVICE_FIGURE_LOGS_MAX + 25 * SERVICE_FIGURE_READERS_MAX +                \
 	 11 * 3 * SERVICE_FIGURE_QUEUES_MAX)
 /* Gives the member's figures, which are too large for a stack; their count. */
 size_t service_figures(struct service *service, struct service_figure figures[SERVICE_FIGURES_MAX]);

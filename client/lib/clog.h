@@ -101,6 +101,13 @@ struct clog_attributes {
  * from workers until then: -EDOM (it is malformed), -ERANGE (the log's retention would drop the record before). */
 int clog_append_with(struct clog_log *log, uint64_t expected, const struct clog_bytes *records,
                      const struct clog_attributes *attributes, size_t count, uint64_t *first_offset);
+/* As clog_append_with, but safe to call again after an unknown outcome, also from another process. Within the cluster's
+ * window, five minutes by default, a call with the same log, credential, id, records and attributes gets the first
+ * one's offset, and appends nothing. *repeated is then 1, and else 0; it may be NULL. An id has 1 to 255 bytes
+ * (-EINVAL). Refused besides: -ENOPROTOOPT (ids are off), -ETOOMANYREFS (the window has too many), -EREMOTEIO (the
+ * cluster's list of them is damaged). */
+int clog_append_once(struct clog_log *log, struct clog_bytes id, const struct clog_bytes *records,
+                     const struct clog_attributes *attributes, size_t count, uint64_t *first_offset, int *repeated);
 
 /* ---- Read ---- */
 

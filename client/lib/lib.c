@@ -234,14 +234,14 @@ static void take_room(void *arg)
 	log->done = true;
 }
 
-int lib_append(struct clog_log *log, uint64_t expected, const struct service_batch *batch, uint64_t *first_offset)
+int lib_append(struct clog_log *log, struct service_target to, const struct service_batch *batch,
+               struct service_append *append)
 {
-	const struct service_target to = {.log = log->id, .expected = expected};
-	struct service_append append;
 	struct signals signals;
 	int status;
+	to.log = log->id;
 	lib_enter(log, &signals);
-	while ((status = service_append_to(log->service, &append, &to, batch, take_append, log)) == -EAGAIN) {
+	while ((status = service_append_to(log->service, append, &to, batch, take_append, log)) == -EAGAIN) {
 		service_ready(log->service, take_room, log);
 		lib_wait(log);
 		log->done = false;
@@ -250,8 +250,6 @@ int lib_append(struct clog_log *log, uint64_t expected, const struct service_bat
 		lib_wait(log);
 		status = log->status;
 	}
-	if (status == 0 && first_offset != NULL)
-		*first_offset = append.first_offset;
 	return lib_leave(log, &signals, status);
 }
 

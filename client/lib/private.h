@@ -49,7 +49,8 @@ int lib_attributes(struct service_attributes *attributes, const struct clog_attr
 /* Fills in the caller's struct clog_record, and remembers the record's borrowed attributes for clog_read_attributes. */
 void lib_give(struct clog_log *log, const struct service_record *found, const void *data, struct clog_record *record);
 /* Performs one append as a complete library call, including lib_enter and lib_leave. */
-int lib_append(struct clog_log *log, uint64_t expected, const struct service_batch *batch, uint64_t *first_offset);
+int lib_append(struct clog_log *log, struct service_target to, const struct service_batch *batch,
+               struct service_append *append);
 /* Performs one command as a complete library call, including lib_enter and lib_leave. */
 int lib_command(struct clog_log *log, struct service_command *command);
 /* Looks up a log's reader by name, as a complete library call. -ENOENT if it does not exist. */

@@ -11,13 +11,26 @@ _Static_assert(CLOG_ANYWHERE == SERVICE_ANYWHERE, "it is passed on");
 
 /* ---- Appending ---- */
 
+static int append(struct clog_log *log, struct service_target to, const struct service_batch *batch,
+                  uint64_t *first_offset, int *repeated)
+{
+	struct service_append answer;
+	const int status = lib_append(log, to, batch, &answer);
+	if (status == 0 && first_offset != NULL)
+		*first_offset = answer.first_offset;
+	if (status == 0 && repeated != NULL)
+		*repeated = answer.repeated;
+	return status;
+}
+
 static int append_one(struct clog_log *log, uint64_t expected, const void *data, size_t size, uint64_t *offset)
 {
 	const uint32_t size_32 = (uint32_t)size;
 	log->sentence[0] = '\0';
 	if (size > CLOG_RECORD_SIZE_MAX)
 		return -EMSGSIZE;
-	return lib_append(log, expected, &(struct service_batch){.data = data, .sizes = &size_32, .count = 1}, offset);
+	const struct service_batch batch = {.data = data, .sizes = &size_32, .count = 1};
+	return append(log, (struct service_target){.expected = expected}, &batch, offset, NULL);
 }
 
 int clog_append(struct clog_log *log, const void *data, size_t size, uint64_t *offset)
@@ -62,8 +75,8 @@ static int add(struct service_builder *builder, struct clog_bytes value, const s
 	return rc != 0 ? rc : service_builder_add(builder, value.data, value.size, &attributes);
 }
 
-int clog_append_with(struct clog_log *log, uint64_t expected, const struct clog_bytes *records,
-                     const struct clog_attributes *attributes, size_t count, uint64_t *first_offset)
+static int append_batch(struct clog_log *log, struct service_target to, const struct clog_bytes *records,
+                        const struct clog_attributes *attributes, size_t count, uint64_t *first_offset, int *repeated)
 {
 	struct service_builder builder = {0};
 	int status = count == 0 || count > CLOG_BATCH_COUNT_MAX ? -EINVAL : 0;
@@ -77,9 +90,27 @@ int clog_append_with(struct clog_log *log, uint64_t expected, const struct clog_
 	snprintf(log->sentence, sizeof log->sentence, "%s",
 	         status == -E2BIG || status == -EDOM ? service_error(status)->message : "");
 	if (status == 0)
-		status = lib_append(log, expected, &builder.batch, first_offset);
+		status = append(log, to, &builder.batch, first_offset, repeated);
 	service_builder_finish(&builder);
 	return status;
+}
+
+int clog_append_with(struct clog_log *log, uint64_t expected, const struct clog_bytes *records,
+                     const struct clog_attributes *attributes, size_t count, uint64_t *first_offset)
+{
+	const struct service_target to = {.expected = expected};
+	return append_batch(log, to, records, attributes, count, first_offset, NULL);
+}
+
+int clog_append_once(struct clog_log *log, struct clog_bytes id, const struct clog_bytes *records,
+                     const struct clog_attributes *attributes, size_t count, uint64_t *first_offset, int *repeated)
+{
+	const struct service_id service_id = {.text = lib_bytes(id)};
+	const struct service_target to = {.expected = SERVICE_ANYWHERE, .id = &service_id};
+	if (service_id_fits(id.size))
+		return append_batch(log, to, records, attributes, count, first_offset, repeated);
+	snprintf(log->sentence, sizeof log->sentence, "%s", SERVICE_ID_INVALID);
+	return -EINVAL;
 }
 
 int clog_append_many(struct clog_log *log, const struct clog_bytes *records, size_t count, uint64_t *first_offset)

@@ -112,12 +112,12 @@ void append_answer(struct cluster *cluster)
 /* ---- When the leader changes, and when time is up ---- */
 
 /* Makes a batch wait again, ahead of `before`. Another member's batch is dropped: its sender repeats it. An exposed one
- * with neither a session nor producers can be neither repeated nor called refused. */
+ * with neither a session nor parts can be neither repeated nor called refused. */
 static void retry(struct cluster *cluster, struct batch *batch, struct batch *before)
 {
 	if (batch->origin != 0) {
 		batch_destroy(cluster, batch);
-	} else if (batch->exposed && batch->session == 0 && !batch->produced) {
+	} else if (batch->exposed && batch->session == 0 && !batch_has_parts(batch)) {
 		append_settle(cluster, batch, -ETIMEDOUT, 0, 0);
 	} else {
 		batch->wait = 0;
@@ -163,6 +163,8 @@ void append_leader_changed(struct cluster *cluster)
 	cluster->appends.session.asked = false;
 	dedup_elected(&cluster->appends.dedup, cluster_now(cluster));
 	spans_leave(cluster);
+	if (!MUTANT(RECEIPTS_OUTLIVE_TERM))
+		ids_reset(cluster);
 	guard_forget(cluster);
 	while (BATCH_FIRST(cluster, BATCH_PROPOSED) != NULL)
 		retry(cluster, BATCH_FIRST(cluster, BATCH_PROPOSED), waiting);
@@ -221,6 +223,7 @@ void append_finish(struct cluster *cluster)
 	pool_finish(&cluster->appends.backlog.size);
 	producers_finish(&cluster->appends.gathered);
 	dedup_clear(&cluster->appends.dedup);
+	ids_reset(cluster);
 }
 
 void append_fail(struct cluster *cluster)

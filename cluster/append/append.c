@@ -5,6 +5,7 @@
 
 #include <errno.h>
 #include <stdlib.h>
+#include <sys/param.h>
 
 /* One deadline is enough for appends that come within so long of each other. */
 #define JOINED_MS 500u
@@ -51,7 +52,8 @@ static struct load load_of(const struct cluster *cluster, const struct service_a
 
 static bool fits_with_runs(const struct batch *batch, const struct service_append *append, const struct load *load)
 {
-	const size_t run_size = LOG_RUN_SIZE + (append->producer.id != 0 ? PLACE_ROW_SIZE : 0);
+	const size_t run_size = LOG_RUN_SIZE + (append->producer.id != 0 ? PLACE_ROW_SIZE : 0) +
+	                        (append->id != NULL ? RECEIPT_SIZE : 0);
 	return log_frame_fits_attributes(batch->frame, load->size + (batch->run_count + 2) * run_size, load->count,
 	                                 load->attributes_size);
 }
@@ -63,6 +65,8 @@ static bool is_alike(const struct batch *batch, const struct service_append *app
 {
 	if (batch->produced || append->producer.id != 0)
 		return batch->produced && append->producer.id != 0;
+	if (batch->identified || append->id != NULL)
+		return batch->identified && append->id != NULL && batch->patience == append->patience;
 	return batch->patience == append->patience && (append->patience == NULL || batch->runs[0].log == append->log);
 }
 
@@ -105,7 +109,7 @@ static struct batch *open_batch(struct cluster *cluster, const struct service_ap
 	    (batch->append_count == 0 ||
 	     (plain && batch->patience == append->patience && append->deadline < batch->deadline + JOINED_MS &&
 	      batch->level == load->level && batch_payload(batch) < CLUSTER_BATCH_SIZE &&
-	      batch->run_count < (batch->produced ? LOG_SESSIONS_MAX : PLACE_RUNS_MAX) &&
+	      batch->run_count < (batch_has_parts(batch) ? BATCH_PARTS_MAX : PLACE_RUNS_MAX) &&
 	      fits_with_runs(batch, append, load) && !mixes_removals(cluster, batch, load))))
 		return batch;
 	batch = batch_create();
@@ -139,7 +143,9 @@ static int refused(int status)
 static int judge(struct cluster *cluster, const struct service_append *append, const struct catalog_row *row,
                  const struct load *load)
 {
-	const bool is_new = append->session == 0 && append->producer.id == 0;
+	const bool is_new = append->session == 0 && append->producer.id == 0 && append->id == NULL;
+	if (append->id != NULL && level_lacks(cluster, SERVICE_IDS_LEVEL) && members_id_window_ms(cluster) == 0)
+		return -ENOPROTOOPT;
 	if (is_new && place_is_capped(row, load->size))
 		return -EDQUOT;
 	if (!load->dues.any || (!is_new && load->level == 0))
@@ -157,6 +163,7 @@ void append_init(struct cluster *cluster)
 		.size.rule = {"append_bytes", "too much data waiting to be appended at this member (at most 64 MiB)",
 	                      -EAGAIN, POOL_SIZES(CLUSTER_QUEUE_SIZE_MAX)}};
 	dedup_init(&cluster->appends.dedup);
+	ids_reset(cluster);
 }
 
 int append_op(struct service *service, struct service_append *append, const struct service_batch *records)
@@ -166,7 +173,7 @@ int append_op(struct service *service, struct service_append *append, const stru
 		return refused(-ESHUTDOWN);
 	if (cluster->members.removed)
 		return refused(join_refuse(cluster));
-	const struct catalog_row *row = catalog_shown(&cluster->logs.served, append->log);
+	const struct catalog_row *row = catalog_offered(&cluster->logs.served, append->log);
 	if (append->log != SERVICE_DEFAULT_LOG && row == NULL)
 		return refused(served_absence(cluster, append->log));
 	if (row != NULL && row->log.compact && !service_batch_has_keys(records))
@@ -180,10 +187,13 @@ int append_op(struct service *service, struct service_append *append, const stru
 	if (rc != 0)
 		return refused(rc);
 	append->deadline = service_deadline(append->patience, cluster_now(cluster), cluster->deadline_ms);
+	if (append->id != NULL && !MUTANT(ID_SENT_LATE))
+		append->deadline = MIN(append->deadline, cluster_now(cluster) + SERVICE_ID_DEADLINE_MS);
 	struct batch *batch = open_batch(cluster, append, &load);
 	if (batch == NULL || place_reserve(batch, append) != 0)
 		return refused(-ENOMEM);
-	if ((append->log != SERVICE_DEFAULT_LOG || append->producer.id != 0 || load.attributes_size > 0) &&
+	if ((append->log != SERVICE_DEFAULT_LOG || append->producer.id != 0 || append->id != NULL ||
+	     load.attributes_size > 0) &&
 	    !fits_with_runs(batch, append, &load))
 		return -EMSGSIZE;
 	rc = batch_add_records(batch, records, load.size, load.attributes_size);
@@ -194,6 +204,8 @@ int append_op(struct service *service, struct service_append *append, const stru
 	place_add(batch, append, (uint32_t)load.size);
 	if (append->producer.id != 0)
 		produce_add(cluster, batch, append);
+	if (append->id != NULL)
+		ids_add(cluster, batch, append, records);
 	append->begun_ns = cluster->host->time_ns(cluster->host);
 	append->next = NULL;
 	if (batch->append_count == 0) {

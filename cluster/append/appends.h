@@ -8,11 +8,13 @@
  *   due.c        records with a due time
  *   place.c      the runs of a batch, and their offsets
  *   produce.c    the batches of idempotent producers
+ *   ids.h        appends with ids
  *   spans.c      tracing (spans.h) */
 #ifndef CLOG_CLUSTER_APPEND_APPENDS_H
 #define CLOG_CLUSTER_APPEND_APPENDS_H
 
 #include "cluster/append/batch.h"
+#include "cluster/append/ids.h"
 #include "cluster/append/spans.h"
 #include "cluster/machine/control.h"
 #include "cluster/machine/dedup.h"
@@ -43,6 +45,7 @@ struct appends {
 	struct dedup dedup;           /* clients' sessions, also those that the state machine has evicted */
 	uint64_t produced_count;      /* counts the batches of producers, to number them */
 	struct producers gathered;    /* the producers' rows that the next frame will change */
+	struct ids ids;
 	struct service_command raise; /* raises the cluster's level for a waiting batch */
 	bool raising;                 /* the command `raise` is pending */
 	uint32_t raised;              /* the level that the leader last confirmed to `raise` */
@@ -61,7 +64,7 @@ void append_tell_ready(struct cluster *cluster);
 /* As leader: proposes or refuses the waiting batches. After an error, described in err, the member must fail. */
 int append_propose(struct cluster *cluster, struct clog_error *err);
 /* Moves the gathered batches to BATCH_PROPOSED, once their frame is in the log. `after` is the log's new tail. */
-void append_accepted(struct cluster *cluster, const struct log_tail *after);
+void append_accepted(struct cluster *cluster, const struct log_frame *frame, const struct log_tail *after);
 /* Sets written_ns in the proposed batches that have just become durable on this member's disk. */
 void append_written(struct cluster *cluster);
 
@@ -177,8 +180,6 @@ void place_finish(const struct batch *batch, struct service_append *append, int 
 
 /* ---- produce.c ---- */
 
-/* Makes room in a batch for `count` appends of idempotent producers. 0 or -ENOMEM. */
-int produce_reserve(struct batch *batch, uint32_t count);
 /* Records the producer of an append in its batch. Call it after place_add. */
 void produce_add(struct cluster *cluster, struct batch *batch, const struct service_append *append);
 /* Adds a session row for each producer's append in the batch to a frame. Returns as log_frame_add_session. */
@@ -188,8 +189,6 @@ int produce_receive(const struct cluster *cluster, struct batch *batch);
 /* Checks the sequence number of each producer's append, and gives the new ones offsets. first: no other batch is
  * gathered. Returns false if the batch needs no entry; this has then decided its answer. */
 bool produce_place(struct cluster *cluster, struct batch *batch, bool first);
-/* The status for a producer's append. An error becomes -ETIMEDOUT if an earlier attempt may have been appended. */
-int produce_status(const struct batch *batch, int status);
 /* Moves this member's waiting batches of idempotent producers to the front of the list, oldest first. */
 void produce_sort(struct cluster *cluster);
 /* As leader: proposes a new idempotent producer, and stores its id in *value. Returns as propose_level. */

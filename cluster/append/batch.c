@@ -4,6 +4,7 @@
 #include "base/state/state.h"
 
 #include <assert.h>
+#include <errno.h>
 #include <stdlib.h>
 
 #define QUEUED (STATE(BATCH_DONE) - STATE(BATCH_WAITING))
@@ -51,6 +52,19 @@ void batch_destroy(struct cluster *cluster, struct batch *batch)
 	free(batch);
 }
 
+int batch_reserve_parts(struct batch *batch, uint32_t count)
+{
+	if (count <= batch->part_capacity)
+		return 0;
+	const uint32_t capacity = 2 * batch->part_capacity + count;
+	struct part *parts = realloc(batch->parts, capacity * sizeof *parts);
+	if (parts == NULL)
+		return -ENOMEM;
+	batch->parts = parts;
+	batch->part_capacity = capacity;
+	return 0;
+}
+
 size_t batch_payload(const struct batch *batch)
 {
 	return log_frame_data_size(batch->frame) + log_frame_attributes_size(batch->frame);
@@ -94,7 +108,7 @@ static void assert_invariants(const struct cluster *cluster, const struct batch 
 		assert(batch->origin == 0 && batch->exposed && !level_lacks(cluster, batch->level));
 	/* Unless this is the only member, a later leader must be able to recognise a repeated batch. */
 	if (state == BATCH_GATHERED)
-		assert((batch->session != 0 || batch->produced || cluster_alone(cluster)) &&
+		assert((batch->session != 0 || batch_has_parts(batch) || cluster_alone(cluster)) &&
 		       !level_lacks(cluster, batch->level));
 	if (state == BATCH_PROPOSED)
 		assert(batch->exposed && batch->status == 0 &&

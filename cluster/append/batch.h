@@ -24,6 +24,7 @@
 #ifndef CLOG_CLUSTER_APPEND_BATCH_H
 #define CLOG_CLUSTER_APPEND_BATCH_H
 
+#include "cluster/append/receipts.h"
 #include "log/views.h"
 #include "service/service.h"
 
@@ -45,9 +46,15 @@ enum batch_state {
 	BATCH_STATES
 };
 
-/* One append of an idempotent producer, within a batch. */
+#define BATCH_PARTS_MAX LOG_SESSIONS_MAX   /* parts in a batch, and those with ids in a frame */
+#define PART_REPEATED (UINT64_C(1) << 62) /* is added to the offset of a part whose id an earlier append has used */
+
+/* One append of an idempotent producer or with an id, within a batch. The leader judges each by itself. */
 struct part {
-	struct service_producer producer;
+	union {
+		struct service_producer producer;
+		struct receipt receipt;
+	};
 	uint64_t outcome; /* its offset; LOG_RUN_VOID + errno if refused; LOG_RUN_VOID if its log was removed */
 };
 
@@ -59,12 +66,13 @@ struct batch {
 	struct log_frame *frame;
 	struct service_append *first, **last; /* its appends, in order; another member's batch has none */
 	struct log_run *runs, only_run;       /* which records are for which log (place.c) */
-	struct part *parts;                   /* the producer of each run, if `produced` is set */
+	struct part *parts;                   /* one for each run, if batch_has_parts */
 	uint32_t append_count, run_count, run_capacity, part_capacity;
 	size_t size;       /* the bytes that it counts for in the limit of the append queue */
 	struct pool_charge forwarded; /* those bytes, if another member has forwarded the batch */
 	bool frame_closed; /* the frame takes no more records */
 	bool produced;     /* its appends are from idempotent producers (produce.c), so it needs no session */
+	bool identified;   /* its appends have ids (ids.h), likewise */
 
 	/* The conditions under which the batch may be appended. */
 	uint32_t level;                          /* the cluster level that it needs before it is sent; 0: any */
@@ -109,10 +117,17 @@ static inline bool batch_is_fenced(const struct batch *batch)
 	return (batch->locks[0] | batch->locks[1]) != 0;
 }
 
+static inline bool batch_has_parts(const struct batch *batch)
+{
+	return batch->produced || batch->identified;
+}
+
 /* Makes an empty batch in the state NONE; NULL without memory. */
 struct batch *batch_create(void);
 /* Frees a batch in any state, without an answer. */
 void batch_destroy(struct cluster *cluster, struct batch *batch);
+/* Makes room in a batch for `count` parts. 0 or -ENOMEM. */
+int batch_reserve_parts(struct batch *batch, uint32_t count);
 /* The bytes of a batch's records and their attributes. */
 size_t batch_payload(const struct batch *batch);
 /* Adds all the records to the batch's frame, or none. `size` is their stored size. Returns as log_frame_add_many. */

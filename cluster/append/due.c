@@ -61,7 +61,7 @@ struct service_dues due_of_run(const struct cluster *cluster, struct log_bytes *
 /* Whether a run has due times for a log without the flag has_due, and is not refused. Advances *notes past the run. */
 static bool needs_flag(const struct cluster *cluster, struct log_bytes *notes, const struct log_run *run)
 {
-	const struct catalog_row *row = catalog_shown(&cluster->machine.logs, run->log);
+	const struct catalog_row *row = catalog_offered(&cluster->machine.logs, run->log);
 	return due_of_run(cluster, notes, run).any && run->offset != LOG_RUN_VOID && row != NULL && !row->log.has_due;
 }
 

@@ -37,7 +37,7 @@ bool forward_prepare(struct cluster *cluster, struct batch *batch)
 {
 	struct session *session = &cluster->appends.session;
 	struct machine_result result;
-	if (batch->origin != 0 || batch->session != 0 || batch->produced || cluster_alone(cluster))
+	if (batch->origin != 0 || batch->session != 0 || batch_has_parts(batch) || cluster_alone(cluster))
 		return true;
 	/* It may have ended while it was unused: the outcome of a batch sent under it would be unknown, despite its
 	 * patience. */
@@ -140,10 +140,15 @@ static struct message header_of(const struct cluster *cluster, const struct batc
 static int send_batch(struct cluster *cluster, struct batch *batch)
 {
 	struct log_frame *frame = NULL;
+	struct buffer packed = {0};
+	size_t size = 0;
 	int rc = make_frame(batch, &frame);
+	const void *data = rc == 0 ? log_frame_bytes(frame, &size) : NULL;
+	if (rc == 0 && batch->identified)
+		rc = ids_pack(batch, data, size, &packed);
 	if (rc == 0) {
 		/* Without a session, the leader recognises it by its number. */
-		if (batch->number == 0 || !batch->produced)
+		if (batch->number == 0 || !batch_has_parts(batch))
 			batch->number = request_number(cluster);
 		if (batch->proposed_ns == 0)
 			batch->proposed_ns = cluster->host->time_ns(cluster->host);
@@ -154,9 +159,11 @@ static int send_batch(struct cluster *cluster, struct batch *batch)
 		struct message message = header_of(cluster, batch);
 		if (trace_on())
 			spans_give(batch, &message.request);
-		message.data = log_frame_bytes(frame, &message.size);
+		message.data = batch->identified ? packed.data : data;
+		message.size = batch->identified ? packed.size : size;
 		peer_send(cluster, cluster->leader, &message);
 	}
+	buffer_finish(&packed);
 	log_frame_unref(frame);
 	return rc;
 }
@@ -245,6 +252,8 @@ void forward_send(struct cluster *cluster)
 			batch_destroy(cluster, batch);
 		else if (lacks_fence(cluster, batch))
 			append_settle(cluster, batch, -ENOLCK, 0, 0);
+		else if (ids_withhold(cluster, batch))
+			continue;
 		else if (send_any(cluster, batch, &sending))
 			batch_move(cluster, batch, BATCH_FORWARDED, NULL);
 	}
@@ -326,7 +335,8 @@ static bool is_known(struct batch *first, uint64_t origin, const struct message_
 {
 	for (struct batch *batch = first; batch != NULL; batch = batch->next)
 		if (batch->origin == origin && batch->session == request->session && batch->key == request->key &&
-		    (batch->produced ? batch->number == request->number : batch->sequence == request->sequence) &&
+		    (batch_has_parts(batch) ? batch->number == request->number
+		                            : batch->sequence == request->sequence) &&
 		    !MUTANT(TAKEN_TWICE)) {
 			/* Sent again: the answer goes to the newer question. */
 			batch->number = request->number;
@@ -335,11 +345,38 @@ static bool is_known(struct batch *first, uint64_t origin, const struct message_
 	return false;
 }
 
-void forward_receive(struct cluster *cluster, const struct message *message)
+/* Fills a new batch from a message. 0, -EBADMSG or -ENOMEM. */
+static int unpack(const struct cluster *cluster, const struct message *message, struct batch *batch)
 {
 	const struct message_request *request = &message->request;
 	struct log_frame *frame;
 	size_t used;
+	int rc = log_frame_parse(&frame, message->data, message->size, &used);
+	if (rc != 0)
+		return rc;
+	log_frame_unref(batch->frame);
+	batch->frame = frame;
+	batch->frame_closed = true;
+	batch->by_key = request->expected / MESSAGE_BY_KEY == 1 && cluster->machine.logs.level >= SERVICE_KEYS_LEVEL;
+	batch->expected = request->expected - (batch->by_key ? MESSAGE_BY_KEY : 0);
+	batch->origin = message->from;
+	batch->number = request->number;
+	batch->session = request->session;
+	batch->key = request->key;
+	batch->sequence = request->sequence;
+	memcpy(batch->locks, request->locks, sizeof batch->locks);
+	batch->size = message->size;
+	if (log_frame_header(frame)->type != LOG_RECORDS || log_frame_count(frame) == 0)
+		return -EBADMSG;
+	rc = place_receive(cluster, batch);
+	if (rc == 0 && used < message->size)
+		return ids_receive(cluster, batch, (const char *)message->data + used, message->size - used);
+	return rc == 0 && request->session == 0 ? produce_receive(cluster, batch) : rc;
+}
+
+void forward_receive(struct cluster *cluster, const struct message *message)
+{
+	const struct message_request *request = &message->request;
 	/* The leader does not know the principals at other members, so each member counts as one. */
 	const struct pool_user sender = {.id = UINT64_C(1) << 62 | message->from, .name = "another member"};
 	/* One that was sent in another term may have been refused by that term's leader since: its sender asks again. */
@@ -355,32 +392,13 @@ void forward_receive(struct cluster *cluster, const struct message *message)
 		request_send_result(cluster, message->from, &result, NULL, 0);
 		return;
 	}
-	if (log_frame_parse(&frame, message->data, message->size, &used) != 0)
-		return;
 	struct batch *batch = batch_create();
-	if (batch == NULL || used != message->size || log_frame_header(frame)->type != LOG_RECORDS ||
-	    log_frame_count(frame) == 0) {
-		log_frame_unref(frame);
-		if (batch != NULL)
-			batch_destroy(cluster, batch);
+	if (batch == NULL)
 		return;
-	}
-	log_frame_unref(batch->frame);
-	batch->frame = frame;
-	batch->by_key = request->expected / MESSAGE_BY_KEY == 1 && cluster->machine.logs.level >= SERVICE_KEYS_LEVEL;
-	batch->expected = request->expected - (batch->by_key ? MESSAGE_BY_KEY : 0);
-	if (place_receive(cluster, batch) != 0 || (request->session == 0 && produce_receive(cluster, batch) != 0)) {
+	if (unpack(cluster, message, batch) != 0) {
 		batch_destroy(cluster, batch);
 		return;
 	}
-	batch->frame_closed = true;
-	batch->origin = message->from;
-	batch->number = request->number;
-	batch->session = request->session;
-	batch->key = request->key;
-	batch->sequence = request->sequence;
-	memcpy(batch->locks, request->locks, sizeof batch->locks);
-	batch->size = message->size;
 	if (trace_on())
 		batch->traced = spans_take(request, cluster->host->time_ns(cluster->host));
 	pool_force(&cluster->appends.backlog.size, &sender, &batch->forwarded, batch->size);

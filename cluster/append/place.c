@@ -13,7 +13,7 @@
 
 static bool continues(const struct batch *batch, const struct service_append *append)
 {
-	return batch->run_count > 0 && batch->runs[batch->run_count - 1].log == append->log && !batch->produced;
+	return batch->run_count > 0 && batch->runs[batch->run_count - 1].log == append->log && !batch_has_parts(batch);
 }
 
 static int grow(struct batch *batch, uint32_t capacity)
@@ -30,7 +30,7 @@ static int grow(struct batch *batch, uint32_t capacity)
 
 int place_reserve(struct batch *batch, const struct service_append *append)
 {
-	if (append->producer.id != 0 && produce_reserve(batch, batch->run_count + 1) != 0)
+	if ((append->producer.id != 0 || append->id != NULL) && batch_reserve_parts(batch, batch->run_count + 1) != 0)
 		return -ENOMEM;
 	if (batch->run_count < batch->run_capacity || continues(batch, append))
 		return 0;
@@ -92,7 +92,7 @@ void place_undo(struct cluster *cluster)
 
 static uint64_t *outcome_of(const struct batch *batch, uint32_t run)
 {
-	return batch->produced ? &batch->parts[run].outcome : &batch->runs[run].offset;
+	return batch_has_parts(batch) ? &batch->parts[run].outcome : &batch->runs[run].offset;
 }
 
 uint64_t place_outcome(const struct batch *batch, uint32_t run)
@@ -146,7 +146,7 @@ void place_answer(struct cluster *cluster, const struct batch *batch, int status
 		.number = batch->number, .status = status, .value = batch->first_offset, .entry = batch->entry};
 	const uint32_t count = status == 0 ? batch->run_count - 1 : 0;
 	uint64_t *offsets = count == 0 ? NULL : malloc(count * sizeof *offsets);
-	if (count > 0 && !batch->produced)
+	if (count > 0 && !batch_has_parts(batch))
 		reclaim_keep_recent(cluster);
 	/* Without memory there is no answer, and the sender asks again. */
 	if (count > 0 && offsets == NULL)
@@ -172,15 +172,26 @@ bool place_result(struct cluster *cluster, const struct message *message)
 	return true;
 }
 
+/* A part's refusal is an unknown outcome if an earlier attempt may have been appended, say before the disk filled. */
+static int part_status(const struct batch *batch, int status)
+{
+	const bool unknown = batch->exposed_before && status != 0 && status != -EALREADY && status != -ECONNABORTED;
+	return unknown ? -ETIMEDOUT : status;
+}
+
 void place_finish(const struct batch *batch, struct service_append *append, int status)
 {
 	const uint64_t offset = append->run == 0 ? batch->first_offset : place_outcome(batch, append->run);
 	append->status = status;
 	if (status == 0 && offset >= LOG_RUN_VOID && !MUTANT(VOID_ACKNOWLEDGED))
 		append->status = offset == LOG_RUN_VOID ? -EIDRM : -(int)(offset & INT_MAX);
-	if (batch->produced)
-		append->status = produce_status(batch, append->status);
-	append->first_offset = append->status == 0 ? offset + append->place : 0;
+	if (batch_has_parts(batch))
+		append->status = part_status(batch, append->status);
+	append->repeated = append->status == 0 && batch->identified && (offset & PART_REPEATED) != 0;
+	append->first_offset = append->status == 0 ? offset - (append->repeated ? PART_REPEATED : 0) + append->place
+	                                           : 0;
+	if (append->repeated)
+		observe_add(OBSERVE_REPEATED_APPENDS, 1);
 	if (status == 0 && append->status != 0)
 		observe_refused_appends(append->status, 1);
 }

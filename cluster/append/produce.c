@@ -7,20 +7,6 @@
 #include "cluster/state.h"
 
 #include <errno.h>
-#include <stdlib.h>
-
-int produce_reserve(struct batch *batch, uint32_t count)
-{
-	if (count <= batch->part_capacity)
-		return 0;
-	const uint32_t capacity = 2 * batch->part_capacity + count;
-	struct part *parts = realloc(batch->parts, capacity * sizeof *parts);
-	if (parts == NULL)
-		return -ENOMEM;
-	batch->parts = parts;
-	batch->part_capacity = capacity;
-	return 0;
-}
 
 void produce_add(struct cluster *cluster, struct batch *batch, const struct service_append *append)
 {
@@ -45,7 +31,7 @@ int produce_receive(const struct cluster *cluster, struct batch *batch)
 	if (catalog_level(&cluster->machine.logs) < PRODUCERS_LEVEL ||
 	    log_frame_sessions(batch->frame) != batch->run_count || batch->expected != SERVICE_ANYWHERE)
 		return -EBADMSG;
-	if (produce_reserve(batch, batch->run_count) != 0)
+	if (batch_reserve_parts(batch, batch->run_count) != 0)
 		return -ENOMEM;
 	for (uint32_t i = 0; i < batch->run_count; i++) {
 		struct log_session row;
@@ -108,13 +94,6 @@ bool produce_place(struct cluster *cluster, struct batch *batch, bool first)
 		return true;
 	append_doubt(cluster, batch, 0, cluster->machine.entry, batch->parts[0].outcome);
 	return false;
-}
-
-int produce_status(const struct batch *batch, int status)
-{
-	/* An earlier attempt may have been appended, say before the producer's epoch ended or the disk filled. */
-	const bool unknown = batch->exposed_before && status != 0 && status != -EALREADY && status != -ECONNABORTED;
-	return unknown ? -ETIMEDOUT : status;
 }
 
 /* ---- Order ---- */

@@ -165,8 +165,8 @@ static bool decide(struct cluster *cluster, struct batch *batch, uint64_t next_o
  *
  * - Only a single batch may exceed the limits of `fits`.
  * - Without runs, all records are for the default log.
- * - The frame has exactly the batches' records. It has their runs if `viewed` is set, and all their session rows if
- *   any batch has a session or producers.
+ * - The frame has exactly the batches' records, and then the record of `receipts`, if any. It has their runs if
+ *   `viewed` is set, and all their session rows if any batch has a session or producers.
  * - A batch with an expected offset gets that offset, unless it is chained, its condition is on keys, or its log was
  *   removed.
  *
@@ -174,7 +174,8 @@ static bool decide(struct cluster *cluster, struct batch *batch, uint64_t next_o
 struct gathering {
 	size_t data_size, frame_size;
 	uint32_t count; /* the number of records */
-	uint32_t batch_count, run_count, row_count;
+	uint32_t batch_count, run_count, row_count, id_count;
+	struct log_run receipts; /* of the appends with ids; its count is 0 or 1 */
 	bool viewed;  /* the cluster has a catalog of logs, so the frame lists its runs */
 	bool removes; /* the batches only delete keys, which a full disk still allows */
 };
@@ -185,12 +186,18 @@ static uint32_t rows_of(const struct batch *batch)
 	return batch->produced ? batch->run_count : 1;
 }
 
+static uint32_t ids_of(const struct batch *batch)
+{
+	return batch->identified ? batch->run_count : 0;
+}
+
 /* Whether one more batch goes into the frame. */
 static bool fits(const struct gathering *gathering, const struct batch *batch)
 {
 	if (gathering->batch_count == 0)
 		return true;
-	return gathering->batch_count < GATHERED_MAX && gathering->run_count + batch->run_count <= LOG_RUNS_MAX &&
+	return gathering->batch_count < GATHERED_MAX && gathering->run_count + batch->run_count < LOG_RUNS_MAX &&
+	       gathering->id_count + ids_of(batch) <= BATCH_PARTS_MAX &&
 	       gathering->row_count + rows_of(batch) <= LOG_SESSIONS_MAX &&
 	       gathering->data_size + batch_payload(batch) <= CLUSTER_BATCH_SIZE &&
 	       gathering->frame_size + log_frame_size(batch->frame) <= LOG_FRAME_SIZE_MAX / 2;
@@ -237,6 +244,7 @@ static void add_batch(struct gathering *gathering, const struct batch *batch, bo
 {
 	gathering->removes = removes && (gathering->removes || gathering->batch_count == 0);
 	gathering->row_count += rows_of(batch);
+	gathering->id_count += ids_of(batch);
 	gathering->batch_count++;
 	gathering->run_count += batch->run_count;
 	gathering->count += log_frame_count(batch->frame);
@@ -250,13 +258,25 @@ static void add_batch(struct gathering *gathering, const struct batch *batch, bo
 	assert(gathering->data_size <= CLUSTER_BATCH_SIZE && gathering->frame_size <= LOG_FRAME_SIZE_MAX / 2);
 }
 
-/* The first waiting batch, skipping those whose locks a new leader cannot verify yet, so that they block no others. */
+/* The first waiting batch, skipping those whose locks or ids a new leader cannot verify yet, so that they block no
+ * others. */
 static struct batch *first_decidable(struct cluster *cluster)
 {
 	struct batch *batch = BATCH_FIRST(cluster, BATCH_WAITING);
-	while (batch != NULL && locking_judge(cluster, batch) == VERDICT_WAIT)
+	while (batch != NULL && (locking_judge(cluster, batch) == VERDICT_WAIT || ids_delay(cluster, batch)))
 		batch = batch->next;
 	return batch;
+}
+
+/* Gives a batch's runs their offsets. Returns false if it needs no entry after all, and has its answer. */
+static bool place(struct cluster *cluster, const struct gathering *gathering, struct batch *batch)
+{
+	if (batch->produced)
+		return produce_place(cluster, batch, gathering->batch_count == 0);
+	if (batch->identified)
+		return ids_place(cluster, batch, gathering->batch_count == 0);
+	place_batch(cluster, batch);
+	return true;
 }
 
 static void gather(struct cluster *cluster, struct gathering *gathering)
@@ -279,7 +299,8 @@ static void gather(struct cluster *cluster, struct gathering *gathering)
 		 * Likewise if it may have the batch to which this one is chained. */
 		if (gathering->count > 0 && (meets_cap(cluster, batch) || is_chained(batch)))
 			return;
-		const bool removes = room_is_removal(cluster, batch->frame, batch->runs, batch->run_count);
+		const bool removes = !batch->identified &&
+		                     room_is_removal(cluster, batch->frame, batch->runs, batch->run_count);
 		if (level_awaited(cluster, batch) || !forward_prepare(cluster, batch) || !fits(gathering, batch) ||
 		    awaits_recall(cluster, batch) || awaits_room(cluster, gathering, batch, removes))
 			return;
@@ -291,11 +312,7 @@ static void gather(struct cluster *cluster, struct gathering *gathering)
 			append_settle(cluster, batch, -EINVAL, 0, 0);
 			continue;
 		}
-		if (decide(cluster, batch, compared))
-			continue;
-		if (!batch->produced)
-			place_batch(cluster, batch);
-		else if (!produce_place(cluster, batch, gathering->batch_count == 0))
+		if (decide(cluster, batch, compared) || !place(cluster, gathering, batch))
 			continue;
 		guard_note(cluster, batch);
 		add_batch(gathering, batch, removes);
@@ -304,18 +321,24 @@ static void gather(struct cluster *cluster, struct gathering *gathering)
 }
 
 /* Makes one frame of the gathered batches. A single batch's own frame is reused, if that is still open. */
-static int join_frames(const struct batch *first, bool viewed, struct log_frame **frame)
+static int join_frames(const struct cluster *cluster, const struct gathering *gathering, struct log_frame **frame)
 {
+	const struct batch *const first = BATCH_FIRST(cluster, BATCH_GATHERED);
+	const struct buffer *const receipts = &cluster->appends.ids.gathered;
 	int rc = 0;
-	if (first->next == NULL && !first->frame_closed) {
+	if (first->next == NULL && !first->frame_closed && receipts->size == 0) {
 		*frame = log_frame_ref(first->frame);
 	} else {
 		rc = log_frame_create(frame);
 		for (const struct batch *batch = first; rc == 0 && batch != NULL; batch = batch->next)
 			rc = log_frame_add_frame(*frame, batch->frame);
 	}
-	for (const struct batch *batch = first; rc == 0 && viewed && batch != NULL; batch = batch->next)
+	if (rc == 0 && receipts->size > 0)
+		rc = log_frame_add(*frame, receipts->data, receipts->size);
+	for (const struct batch *batch = first; rc == 0 && gathering->viewed && batch != NULL; batch = batch->next)
 		rc = log_frame_add_runs(*frame, batch->runs, batch->run_count);
+	if (rc == 0 && receipts->size > 0)
+		rc = log_frame_add_runs(*frame, &gathering->receipts, 1);
 	bool sessions = false;
 	for (const struct batch *batch = first; batch != NULL; batch = batch->next)
 		sessions = sessions || batch->session != 0 || batch->produced;
@@ -330,8 +353,9 @@ static int join_frames(const struct batch *first, bool viewed, struct log_frame 
 static void assert_frame(const struct gathering *gathering, const struct batch *first, const struct log_frame *frame)
 {
 	const struct log_run *runs;
-	assert(log_frame_count(frame) == gathering->count);
-	assert(log_frame_runs(frame, &runs) == (gathering->viewed ? gathering->run_count : 0));
+	assert(log_frame_count(frame) == gathering->count + gathering->receipts.count);
+	assert(log_frame_runs(frame, &runs) ==
+	       (gathering->viewed ? gathering->run_count + gathering->receipts.count : 0));
 	uint64_t plain_offset = log_frame_header(frame)->first_offset;
 	for (const struct batch *batch = first; batch != NULL; batch = batch->next) {
 		const uint64_t offset = gathering->viewed ? batch->runs[0].offset : plain_offset;
@@ -360,8 +384,12 @@ static int submit(struct cluster *cluster, const struct gathering *gathering, st
 static void refuse_gathered(struct cluster *cluster, int status)
 {
 	guard_forget(cluster);
-	while (BATCH_FIRST(cluster, BATCH_GATHERED) != NULL)
-		append_settle(cluster, BATCH_FIRST(cluster, BATCH_GATHERED), status, 0, 0);
+	ids_forget(cluster);
+	for (struct batch *batch; (batch = BATCH_FIRST(cluster, BATCH_GATHERED)) != NULL;)
+		if (batch->identified)
+			ids_refuse(cluster, batch, status);
+		else
+			append_settle(cluster, batch, status, 0, 0);
 }
 
 /* Proposes the flags has_due for the gathered batches, unless a full disk refuses them: that would waste reserve. */
@@ -380,7 +408,7 @@ static int propose(struct cluster *cluster, const struct gathering *gathering)
 	/* Check this first, because join_frames changes the frame of a single batch. */
 	if (due_lacks_flag(cluster))
 		return propose_flags(cluster, gathering);
-	int rc = join_frames(BATCH_FIRST(cluster, BATCH_GATHERED), gathering->viewed, &frame);
+	int rc = join_frames(cluster, gathering, &frame);
 	if (rc == -ENOBUFS) {
 		/* The sender has made the frame so large that its session's row does not fit. */
 		refuse_gathered(cluster, -EMSGSIZE);
@@ -403,10 +431,12 @@ int append_propose(struct cluster *cluster, struct clog_error *err)
 	       !room_is_far_ahead(cluster)) {
 		struct gathering gathering;
 		gather(cluster, &gathering);
+		gathering.receipts = ids_place_receipts(cluster);
 		place_undo(cluster);
 		if (BATCH_FIRST(cluster, BATCH_GATHERED) == NULL)
 			break;
 		const int rc = propose(cluster, &gathering);
+		ids_forget(cluster);
 		if (rc == VERDICT_NOT_LEADER) {
 			guard_forget(cluster);
 			batch_move_all(cluster, BATCH_GATHERED, BATCH_WAITING);
@@ -422,9 +452,10 @@ int append_propose(struct cluster *cluster, struct clog_error *err)
 	return 0;
 }
 
-void append_accepted(struct cluster *cluster, const struct log_tail *after)
+void append_accepted(struct cluster *cluster, const struct log_frame *frame, const struct log_tail *after)
 {
 	uint64_t count = 0, size = 0;
+	ids_accepted(cluster, frame);
 	for (const struct batch *batch = BATCH_FIRST(cluster, BATCH_GATHERED); batch != NULL; batch = batch->next) {
 		count += log_frame_count(batch->frame);
 		size += log_frame_data_size(batch->frame);

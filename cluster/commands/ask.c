@@ -24,7 +24,7 @@ int ask_op(struct service *service, struct service_command *command)
 	if (!pool_allows(&cluster->requests.pool, &command->user, 1))
 		return pool_refuse(&cluster->requests.pool, &command->user);
 	if (command->log != SERVICE_DEFAULT_LOG && !service_command_row(command->kind)->read_only &&
-	    catalog_shown(&cluster->logs.served, command->log) == NULL)
+	    catalog_offered(&cluster->logs.served, command->log) == NULL)
 		return served_absence(cluster, command->log);
 	const bool redrives = command->kind == SERVICE_REDRIVE;
 	const int rc = redrives ? service_redrive_source(service, command, &command->redrive->from) : 0;

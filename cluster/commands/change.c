@@ -100,7 +100,7 @@ static int merge_reader(const struct catalog *table, struct control *control, un
 static int end_compaction(struct cluster *cluster, const struct message *message, struct control *control,
                           struct request *promise)
 {
-	const struct catalog_row *row = catalog_shown(&cluster->machine.logs, control->log);
+	const struct catalog_row *row = catalog_offered(&cluster->machine.logs, control->log);
 	const bool may_lift = row != NULL && message->request.sequence == KNOWS_CHANGES;
 	const unsigned lifted = may_lift ? service_retention_exposed(&row->log) : 0;
 	struct control lift = {.type = CONTROL_RETAIN_LOG, .log = control->log};

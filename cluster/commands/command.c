@@ -38,6 +38,17 @@ static struct control memory_control(const struct service_command *command)
 	                        .log = command->log, .reader = command->reader, .offset = command->failing_from};
 }
 
+static struct control cluster_control(const struct service_command *command)
+{
+	if (command->kind == SERVICE_RAISE)
+		return CONTROL(RAISE, .level = (uint32_t)command->level);
+	if (command->kind == SERVICE_COMPRESS)
+		return CONTROL(COMPRESS, .on = command->on);
+	if (command->kind == SERVICE_IDS)
+		return CONTROL(IDS, .window_ms = command->window_ms);
+	return CONTROL(PRODUCER, .producer = 0);
+}
+
 struct control command_control(const struct service_command *command)
 {
 	const struct service_command_row *row = service_command_row(command->kind);
@@ -80,11 +91,10 @@ struct control command_control(const struct service_command *command)
 		               .offset = command->redrive->offset, .end = command->redrive->end,
 		               .on = command->redrive->with_unlabelled);
 	case SERVICE_NEW_PRODUCER:
-		return CONTROL(PRODUCER, .producer = 0);
 	case SERVICE_RAISE:
-		return CONTROL(RAISE, .level = (uint32_t)command->level);
 	case SERVICE_COMPRESS:
-		return CONTROL(COMPRESS, .on = command->on);
+	case SERVICE_IDS:
+		return cluster_control(command);
 	case SERVICE_CONFIGURE:
 		return CONTROL(CONFIGS, .log = log, .kept = command->configure.kept, .value = command->configure.text,
 		               .value_size = service_configs_size(command->configure.text));
@@ -142,7 +152,7 @@ void command_finish(const struct cluster *cluster, struct service_command *comma
 		return;
 	const struct catalog_row *row = finds ? catalog_named(table, command->name, strlen(command->name))
 	                                      : catalog_row(table, command->log);
-	row = row != NULL && !row->is_companion ? row : NULL;
+	row = row != NULL && !catalog_hides(row) ? row : NULL;
 	if (finds && strcmp(command->name, SERVICE_DEFAULT_LOG_NAME) == 0)
 		command->id = SERVICE_DEFAULT_LOG;
 	else if (cluster_detached(cluster))
@@ -186,7 +196,7 @@ static int remove_log(struct cluster *cluster, const struct control *control, st
 static int create_reader(struct cluster *cluster, struct control *control, uint64_t *value)
 {
 	const struct catalog *table = &cluster->machine.logs;
-	const struct catalog_row *of = catalog_shown(table, control->log);
+	const struct catalog_row *of = catalog_offered(table, control->log);
 	const struct readers_row *row = readers_named(&table->readers, control->log, control->key, control->key_size);
 	if (of == NULL && control->log != SERVICE_DEFAULT_LOG)
 		return -EIDRM;
@@ -304,7 +314,7 @@ static int set_delivery(struct cluster *cluster, const struct control *control, 
 		return -EIDRM;
 	if (service_delivery_flaw(delivery, control->log) != NULL)
 		return REFUSAL_BAD_ARGUMENT;
-	if (delivery->attempts != 0 && catalog_shown(table, delivery->dead_letter) == NULL)
+	if (delivery->attempts != 0 && catalog_offered(table, delivery->dead_letter) == NULL)
 		return -ENOENT;
 	const unsigned level = service_delivery_level(delivery);
 	/* Setting the defaults must not raise the cluster's level, which would prevent a downgrade. */
@@ -334,7 +344,7 @@ static int trim_by_hand(struct cluster *cluster, struct control *control, const 
 static uint32_t level_first(const struct cluster *cluster, const struct control *control)
 {
 	const struct catalog *table = &cluster->machine.logs;
-	if (control->log != SERVICE_DEFAULT_LOG && catalog_shown(table, control->log) == NULL)
+	if (control->log != SERVICE_DEFAULT_LOG && catalog_offered(table, control->log) == NULL)
 		return 1;
 	if (control->type == CONTROL_LOG_FLAG && !catalog_active(table))
 		return catalog_flags_level(1U << control->flag);
@@ -347,6 +357,8 @@ static int decide(struct cluster *cluster, struct control *control, uint64_t *va
 		return propose_level(cluster, control->level, value);
 	if (control->type == CONTROL_COMPRESS)
 		return change_compression(cluster, control, value);
+	if (control->type == CONTROL_IDS)
+		return ids_switch(cluster, control, value);
 	if (control->type == CONTROL_PRODUCER)
 		return produce_issue(cluster, value);
 	if (control->type == CONTROL_CREATE_LOG)
@@ -360,7 +372,7 @@ static int decide(struct cluster *cluster, struct control *control, uint64_t *va
 	if (control->type == CONTROL_CREATE_READER)
 		return create_reader(cluster, control, value);
 	const int rc = propose_level(cluster, level_first(cluster, control), value);
-	const struct catalog_row *row = catalog_shown(&cluster->machine.logs, control->log);
+	const struct catalog_row *row = catalog_offered(&cluster->machine.logs, control->log);
 	if (rc != 0)
 		return rc;
 	/* The sender has seen the log, so it was removed since: perhaps by an earlier try of this very removal. */

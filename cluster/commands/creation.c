@@ -32,7 +32,7 @@ int creation_take(struct cluster *cluster, struct control *control, uint64_t *va
 int creation_configure(struct cluster *cluster, const struct control *control, uint64_t *value)
 {
 	const struct catalog *table = &cluster->machine.logs;
-	const struct catalog_row *row = catalog_shown(table, control->log);
+	const struct catalog_row *row = catalog_offered(table, control->log);
 	const char *const before = row != NULL && row->log.configs != NULL ? row->log.configs : "";
 	struct service_configs old, new;
 	char text[SERVICE_CONFIGS_SIZE];

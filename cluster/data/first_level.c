@@ -38,17 +38,39 @@ static int append_step(struct log *log, const struct machine *machine, uint32_t 
 	return rc == 0 ? log_sync(log, err) : rc;
 }
 
-int first_level_set(struct log *log, struct machine *machine, uint64_t member, uint32_t level, struct clog_error *err)
+/* Appends the setting that turns append ids on. */
+static int append_ids(struct log *log, struct clog_error *err)
+{
+	struct log_tail tail;
+	log_tail(log, &tail);
+	char text[SETTINGS_NUMBER_SIZE];
+	const struct control setting = settings_id_window_control(SERVICE_ID_WINDOW_MS, text);
+	const struct log_header header = {.term = tail.term, .type = LOG_CONTROL, .commit = tail.entry};
+	unsigned char data[CONTROL_SIZE + sizeof SERVICE_IDS_KEY + sizeof text];
+	const int rc = origin_append(log, &header, data, control_encode(&setting, data), err);
+	return rc == 0 ? log_sync(log, err) : rc;
+}
+
+/* Whether the log has only the entry that founds a new cluster. A restored one begins with a base. */
+static bool is_new(const struct log *log)
+{
+	struct log_tail base, tail;
+	log_base(log, &base);
+	log_tail(log, &tail);
+	return base.entry == 0 && tail.entry == 1;
+}
+
+int first_level_set(struct log *log, struct machine *machine, const struct first_level *first, struct clog_error *err)
 {
 	int rc = 0;
 	while (rc == 0) {
 		bool damaged;
 		machine_finish(machine);
 		rc = origin_machine(log, machine, &damaged, err);
-		if (rc != 0 || damaged || machine->cluster != member || machine->members.count != 1 ||
-		    catalog_level(&machine->logs) >= level || log_room(log, ROOM) != 0)
+		if (rc != 0 || damaged || machine->cluster != first->member || machine->members.count != 1 ||
+		    catalog_level(&machine->logs) >= first->level || log_room(log, ROOM) != 0)
 			break;
-		rc = append_step(log, machine, level, err);
+		rc = first->ids && is_new(log) ? append_ids(log, err) : append_step(log, machine, first->level, err);
 	}
 	return rc;
 }

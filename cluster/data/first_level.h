@@ -6,12 +6,18 @@
 #include "cluster/data/identity.h"
 #include "cluster/machine/machine.h"
 
+struct first_level {
+	uint64_t member; /* this member's id */
+	uint32_t level;
+	bool ids; /* turn append ids on, unless the cluster was restored: then its backup decides */
+};
+
 /* Whether the first level may still be set: the member has a log, but has never taken part in an election. */
 bool first_level_is_due(const struct log *log, const struct vote *vote);
-/* Durably appends the entries that raise the cluster to `level`, if `member` is its founder and only member. Does
+/* Durably appends the entries that raise the cluster to the level, if the member is its founder and only member. Does
  * nothing if the level is already as high, the disk is full or the log is damaged. After a crash a second call finishes
  * the work. `machine` is the one that the log's state_cb encodes; the caller must reload it afterwards. Fails with
  * -ENOMEM or the disk's error, and a message. Blocks. */
-int first_level_set(struct log *log, struct machine *machine, uint64_t member, uint32_t level, struct clog_error *err);
+int first_level_set(struct log *log, struct machine *machine, const struct first_level *first, struct clog_error *err);
 
 #endif

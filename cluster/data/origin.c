@@ -146,8 +146,11 @@ struct service_log *origin_logs(const struct catalog *table)
 	struct service_log *const logs = calloc(table->count + 1, sizeof *logs);
 	if (logs == NULL)
 		return NULL;
-	for (uint32_t i = 0; i < table->count; i++)
+	for (uint32_t i = 0; i < table->count; i++) {
 		logs[i] = table->rows[i]->log;
+		if (table->rows[i]->token == CATALOG_RECEIPTS_TOKEN)
+			memcpy(logs[i].name, CLUSTER_RECEIPTS_NAME, sizeof CLUSTER_RECEIPTS_NAME);
+	}
 	qsort(logs, table->count, sizeof *logs, by_id);
 	return logs;
 }

@@ -114,12 +114,13 @@ static uint64_t known_commit(struct log *log, uint64_t entry)
 /* Takes the figures from the catalog, because the Raft log's own offsets count the records of all logs together. */
 static void look_at_logs(struct cluster_remains *remains, const struct catalog *table)
 {
-	remains->log_count = table->count - table->companions;
+	remains->log_count = catalog_offered_count(table);
 	for (uint32_t i = 0; i < table->count; i++) {
 		const struct service_log *const log = &table->rows[i]->log;
-		remains->records += table->rows[i]->agenda.reader != 0 ? 0 : log->next_offset - log->first_offset;
+		if (table->rows[i]->agenda.reader == 0 && table->rows[i]->token != CATALOG_RECEIPTS_TOKEN)
+			remains->records += log->next_offset - log->first_offset;
 		remains->has_keys = remains->has_keys || log->compact;
-		if (log->time_ns > remains->time_ns && !table->rows[i]->is_companion)
+		if (log->time_ns > remains->time_ns && !catalog_hides(table->rows[i]))
 			remains->time_ns = log->time_ns;
 		if (log->id == SERVICE_DEFAULT_LOG)
 			remains->next_offset = log->next_offset;
@@ -221,7 +222,7 @@ int cluster_recovery_check(struct cluster_recovery *recovery, struct clog_error 
 		const struct catalog_row *const row = table->rows[i], *const companion = kept_companion(table, row);
 		const bool lacks_kept = companion != NULL && lacks_records(recovery->log, &companion->log);
 		remains->lacking_agendas += row->agenda.reader != 0 && lacks_records(recovery->log, &row->log);
-		if (row->is_companion || (!lacks_kept && !lacks_records(recovery->log, &row->log)) ||
+		if (catalog_hides(row) || (!lacks_kept && !lacks_records(recovery->log, &row->log)) ||
 		    remains->lacking++ > 0)
 			continue;
 		remains->lacking_name = row->log.name;

@@ -15,7 +15,7 @@
 /* Returns 0 if this member can have an index of the log's keys, or else the error for reads by key. */
 static int obstacle(const struct cluster *cluster, uint32_t id)
 {
-	const struct catalog_row *const row = catalog_shown(&cluster->logs.served, id);
+	const struct catalog_row *const row = catalog_offered(&cluster->logs.served, id);
 	if (cluster->stopping || cluster->failure != 0)
 		return -ESHUTDOWN;
 	if (MUTANT(REMOVED_READS_KEYS) ? cluster->members.spare : cluster_detached(cluster))

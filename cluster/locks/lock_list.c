@@ -59,7 +59,7 @@ void lock_list_answer(struct cluster *cluster, const struct request *request, ui
 {
 	struct message_result result = {.number = request->number};
 	struct session_rows rows = {0};
-	if (log != SERVICE_DEFAULT_LOG && catalog_shown(&cluster->logs.served, log) == NULL)
+	if (log != SERVICE_DEFAULT_LOG && catalog_offered(&cluster->logs.served, log) == NULL)
 		result.status = served_absence(cluster, log);
 	else
 		result.status = add_all(&cluster->locks.table, log, with_machines, &rows, &result.value);

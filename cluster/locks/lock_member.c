@@ -142,7 +142,7 @@ static int refusal(const struct cluster *cluster, uint32_t log)
 		return -ESHUTDOWN;
 	if (cluster->members.spare)
 		return -EHOSTUNREACH;
-	const bool absent = log != SERVICE_DEFAULT_LOG && catalog_shown(&cluster->logs.served, log) == NULL;
+	const bool absent = log != SERVICE_DEFAULT_LOG && catalog_offered(&cluster->logs.served, log) == NULL;
 	return absent && served_absence(cluster, log) == -EIDRM ? -EIDRM : 0;
 }
 

@@ -88,7 +88,7 @@ static int bound(const struct cluster *cluster, struct record_read *whole)
 	read->log = asked->log;
 	struct service_log log;
 	if (!served_log(cluster, asked->log, &log) ||
-	    (whole->unknown_log && catalog_shown(&cluster->logs.served, asked->log) == NULL))
+	    (whole->unknown_log && catalog_offered(&cluster->logs.served, asked->log) == NULL))
 		return served_absence(cluster, asked->log);
 	read->end_offset = log.next_offset;
 	read->begin_offset = log.first_offset;

@@ -88,14 +88,14 @@ bool served_at_op(struct service *service, uint32_t slot, struct service_log *lo
 	const struct cluster *cluster = (const struct cluster *)service;
 	const struct catalog *table = &cluster->logs.served;
 	const struct catalog_row *row = catalog_active(table) ? table->slots[slot] : NULL;
-	return (row != NULL ? !row->is_companion : slot == 0) &&
+	return (row != NULL ? !catalog_hides(row) : slot == 0) &&
 	       served_log(cluster, row != NULL ? row->log.id : SERVICE_DEFAULT_LOG, log);
 }
 
 const struct service_log *served_named_op(struct service *service, const char *name)
 {
 	const struct catalog_row *row = catalog_named(&((struct cluster *)service)->logs.served, name, strlen(name));
-	return row == NULL || row->is_companion ? NULL : &row->log;
+	return row == NULL || catalog_hides(row) ? NULL : &row->log;
 }
 
 const struct service_reader *served_reader_op(struct service *service, uint32_t id)

@@ -104,6 +104,8 @@ int catalog_add(struct catalog *table, const struct catalog_row *row)
 	table->rows[i] = table->slots[log->id % SERVICE_LOG_SLOTS] = copy;
 	table->retained += is_retained(copy);
 	table->companions += copy->is_companion;
+	if (copy->token == CATALOG_RECEIPTS_TOKEN)
+		table->receipts = log->id;
 	if (log->id >= table->next_id)
 		table->next_id = log->id + 1;
 	return 0;
@@ -119,6 +121,8 @@ void catalog_remove(struct catalog *table, struct catalog_row *row)
 	table->slots[row->log.id % SERVICE_LOG_SLOTS] = NULL;
 	table->retained -= is_retained(row);
 	table->companions -= row->is_companion;
+	if (table->receipts == row->log.id)
+		table->receipts = 0;
 	readers_remove_of(&table->readers, row->log.id);
 	configs_set(table, row, NULL, 0);
 	free(row);

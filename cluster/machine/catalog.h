@@ -22,6 +22,8 @@
 /* Marks a frame that moves a record to a dead-letter log. Such a frame has one session row: its session is this value
  * plus the reader's id, which no real session's id reaches, and its sequence is the record's offset plus 1. */
 #define CATALOG_ASIDE ((uint64_t)1 << 63)
+/* The token of the log that has the receipts of append ids (append/ids.h). To the catalog that is an ordinary log. */
+#define CATALOG_RECEIPTS_TOKEN UINT64_C(0x7364692e676f6c63)
 
 /* Estimates up to which offset (the *cut*) compaction must go to free space in a log (keys/estimate.h). */
 struct catalog_estimate {
@@ -85,6 +87,7 @@ struct catalog {
 	struct catalog_row **rows;  /* sorted by name */
 	uint32_t count;             /* rows, including the default log and hidden logs */
 	uint32_t companions;
+	uint32_t receipts;   /* the id of the log with CATALOG_RECEIPTS_TOKEN; 0: none */
 	uint32_t level;      /* the cluster's format level; 0 while the catalog is empty */
 	uint32_t next_id;    /* all lower log ids have been used */
 	uint32_t retained;   /* how many logs have a retention limit */
@@ -136,11 +139,27 @@ static inline struct catalog_row *catalog_known(const struct catalog *table, uin
 	assert(row != NULL);
 	return row;
 }
-/* As catalog_row, but also NULL for a hidden log. Use it for ids that come from users. */
+/* As catalog_row, but also NULL for a companion or an agenda. Entries are validated with this. */
 static inline struct catalog_row *catalog_shown(const struct catalog *table, uint32_t id)
 {
 	struct catalog_row *row = catalog_row(table, id);
 	return row != NULL && !row->is_companion ? row : NULL;
+}
+/* Whether users must not see a row. */
+static inline bool catalog_hides(const struct catalog_row *row)
+{
+	return row->is_companion || row->token == CATALOG_RECEIPTS_TOKEN;
+}
+/* As catalog_shown, but also NULL for the log of receipts. Use it for ids that come from users. */
+static inline struct catalog_row *catalog_offered(const struct catalog *table, uint32_t id)
+{
+	struct catalog_row *row = catalog_row(table, id);
+	return row != NULL && !catalog_hides(row) ? row : NULL;
+}
+/* The number of logs that users see, including the default log. */
+static inline uint32_t catalog_offered_count(const struct catalog *table)
+{
+	return table->count - table->companions - (table->receipts != 0);
 }
 /* Whether a log with this id can be added: its slot is free, and the catalog is not full. */
 bool catalog_has_room(const struct catalog *table, uint32_t id);

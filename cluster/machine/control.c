@@ -96,6 +96,9 @@ static void fill_for_cluster(const struct control *control, struct row *row)
 	case CONTROL_LOCK_FLOOR:
 		set(row, 0, control->offset, 0);
 		break;
+	case CONTROL_IDS:
+		set(row, 0, control->window_ms, 0);
+		break;
 	default:
 		fill_for_readers(control, row);
 	}
@@ -309,6 +312,9 @@ static bool take_newer(const char *at, size_t size, const struct row *row, struc
 		return size == 0;
 	case CONTROL_COMPRESS:
 		control->on = second != 0;
+		return size == 0;
+	case CONTROL_IDS:
+		control->window_ms = second;
 		return size == 0;
 	case CONTROL_DELIVERY:
 		return take_delivery(at, size, row, &control->delivery);

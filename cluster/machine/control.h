@@ -54,6 +54,7 @@ struct control {
 	uint64_t time_ns;  /* CONTROL_LEVEL */
 	uint64_t token;    /* CONTROL_CREATE_LOG, CONTROL_CREATE_READER */
 	uint64_t producer; /* CONTROL_PRODUCER; 0 when it is asked for */
+	uint64_t window_ms; /* CONTROL_IDS; 0: off */
 	uint32_t level;    /* CONTROL_RAISE */
 	uint32_t from;     /* CONTROL_REDRIVE: the dead-letter log, */
 	uint64_t end;      /* and the end of its range from the offset on */

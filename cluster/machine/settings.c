@@ -1,11 +1,15 @@
 /* The bytes of each setting, little-endian: size of its key (2), 0 (2), size of its value (4), and these two. */
 #include "cluster/machine/settings.h"
 
+#include "base/parse/parse.h"
+#include "base/search/search.h"
 #include "cluster/machine/control.h"
 
 #include <assert.h>
 #include <endian.h>
 #include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -181,4 +185,25 @@ int settings_decode(const void *data, size_t size, uint32_t count, uint64_t entr
 	else
 		settings_unref(made);
 	return rc;
+}
+
+uint32_t settings_id_window_ms(const struct settings *settings)
+{
+	const size_t count = settings != NULL ? settings->count : 0;
+	const size_t i = SEARCH_FIRST(k, 0, count, strcmp(settings->all[k].key, SERVICE_IDS_KEY) >= 0);
+	uint64_t window_ms;
+	if (i == count || strcmp(settings->all[i].key, SERVICE_IDS_KEY) != 0 ||
+	    !parse_decimal(settings->all[i].value, settings->all[i].size, SERVICE_ID_WINDOW_MAX_MS, &window_ms))
+		return 0;
+	return window_ms >= SERVICE_ID_WINDOW_MS ? (uint32_t)window_ms : 0;
+}
+
+struct control settings_id_window_control(uint64_t window_ms, char text[SETTINGS_NUMBER_SIZE])
+{
+	const int size = snprintf(text, SETTINGS_NUMBER_SIZE, "%" PRIu64, window_ms);
+	return (struct control){.type = CONTROL_SETTING,
+	                        .key = SERVICE_IDS_KEY,
+	                        .key_size = strlen(SERVICE_IDS_KEY),
+	                        .value = text,
+	                        .value_size = window_ms != 0 ? (size_t)size : 0};
 }

@@ -29,6 +29,12 @@ int settings_change(const struct settings *before, const struct control *control
 /* 0, or -ENOSPC as settings_change. */
 int settings_fit(const struct settings *before, const struct control *control);
 
+#define SETTINGS_NUMBER_SIZE 21U /* bytes of a number in decimal, the NUL included */
+/* The window of append ids (service/ids.h); 0 if the setting is absent or out of range. */
+uint32_t settings_id_window_ms(const struct settings *settings);
+/* The CONTROL_SETTING that sets that window. It borrows `text`. */
+struct control settings_id_window_control(uint64_t window_ms, char text[SETTINGS_NUMBER_SIZE]);
+
 /* Encodes into data, of at least SERVICE_SETTINGS_SIZE_MAX bytes. Returns the size. */
 size_t settings_encode(const struct settings *settings, unsigned char *data);
 /* Decodes so many bytes of so many settings; of none at entry 0 it is NULL. -EBADMSG when they are none that can be,

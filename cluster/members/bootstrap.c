@@ -26,6 +26,8 @@ void bootstrap_asked(struct cluster *cluster, const struct message *message)
 		cluster->members.seeds_new |= UINT32_C(1) << i;
 		if (message->level < cluster->members.first_level) /* an older version, which must be able to join */
 			cluster->members.first_level = message->level;
+		if (message->request.sequence != MESSAGE_KNOWS_IDS)
+			cluster->members.first_ids = false;
 	}
 }
 

@@ -22,6 +22,7 @@ int join_init(struct cluster *cluster, const struct cluster_options *options, st
 	cluster->members.voters = options->voters == 0 ? CLUSTER_VOTERS : options->voters;
 	cluster->members.bootstrap = options->bootstrap;
 	cluster->members.first_level = options->level;
+	cluster->members.first_ids = options->ids;
 	memcpy(cluster->members.address, address, strlen(address) + 1);
 	for (size_t i = 0; i < options->seed_count; i++) {
 		cluster->members.seeds[i] = strdup(options->seeds[i]);
@@ -62,7 +63,8 @@ static void make_request(struct cluster *cluster, unsigned char data[CONFIGURATI
 	*message = (struct message){.type = MESSAGE_JOIN,
 	                            .term = core_term(cluster->core),
 	                            .request = {.number = cluster->members.join_number,
-	                                        .session = is_admitted(cluster) ? cluster->machine.members.entry : 0},
+	                                        .session = is_admitted(cluster) ? cluster->machine.members.entry : 0,
+	                                        .sequence = MESSAGE_KNOWS_IDS},
 	                            .data = data,
 	                            .size = configuration_encode(&self, 1, data)};
 }

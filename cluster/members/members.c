@@ -12,6 +12,23 @@
 /* Of a frame as large as appends make one, with what records leave to settings: a member without room for it can be stuck. */
 #define LARGEST_SIZE (CLUSTER_BATCH_SIZE + SERVICE_RECORD_SIZE_MAX)
 
+bool members_leader_lacks_ids(const struct cluster *cluster)
+{
+	const struct peer *leader = peer_known(cluster, cluster->leader);
+	return leader != NULL && leader->alive.match != 0 && !leader->alive.ids;
+}
+
+uint32_t members_id_window_ms(const struct cluster *cluster)
+{
+	const struct peer *leader = peer_known(cluster, cluster->leader);
+	if (members_leader_lacks_ids(cluster))
+		return 0;
+	/* A spare gets no settings, and a new member may not have them yet. */
+	if (!force_known(cluster) && leader != NULL && leader->alive.ids)
+		return leader->alive.id_window_ms;
+	return settings_id_window_ms(cluster->settings);
+}
+
 void members_state(const struct cluster *cluster, struct service_state *state)
 {
 	/* Until it is a member, it may be copying the log from before a recovery. */
@@ -20,10 +37,11 @@ void members_state(const struct cluster *cluster, struct service_state *state)
 	/* A spare gets no entries, so it would miss a raise. */
 	const unsigned level = catalog_level(&cluster->logs.served);
 	const struct catalog *const served = &cluster->logs.served;
-	*state = (struct service_state){.log_count = served->count - served->companions - catalog_active(served),
+	*state = (struct service_state){.log_count = catalog_offered_count(served) - catalog_active(served),
 	                                .log_room = SERVICE_LOGS_MAX + catalog_active(served) - served->count,
 	                                .level = cluster->members.spare && level < SERVICE_LEVEL_MAX ? 0 : level,
 	                                .compresses = served->compresses,
+	                                .id_window_ms = members_id_window_ms(cluster),
 	                                .logs_entry = cluster->logs.served.changed,
 	                                .start_ns = cluster->start_ns,
 	                                .term = cluster->started ? core_term(cluster->core) : cluster->vote.term,

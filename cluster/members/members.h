@@ -34,6 +34,7 @@ struct members {
 	size_t seed_count, seed_turn;
 	bool bootstrap;
 	uint32_t first_level;       /* the format level at which this member would found a cluster */
+	bool first_ids;             /* whether it would turn append ids on in that cluster */
 	uint32_t seeds_new;         /* a bit for each of `seeds` that has asked to join, and had no log */
 	uint64_t bootstrap_tell_at; /* when to warn that bootstrapping waits for a member */
 	uint64_t join_at;           /* when to send the next request to join; 0: none is needed */
@@ -59,6 +60,10 @@ struct members {
 /* ---- members.c ---- */
 
 void members_state(const struct cluster *cluster, struct service_state *state);
+/* Whether the leader has said by its status that it is too old for append ids. */
+bool members_leader_lacks_ids(const struct cluster *cluster);
+/* As service_state.id_window_ms. */
+uint32_t members_id_window_ms(const struct cluster *cluster);
 const char *rpc_address_op(struct service *service, uint64_t member);
 const char *kafka_address_op(struct service *service, uint64_t member);
 size_t members_op(struct service *service, struct service_member *members, size_t capacity);

@@ -281,7 +281,9 @@ static void tell_alive(struct cluster *cluster, bool all)
 	                                    .disk_ms = saves ? writer_waited_ms(cluster) : own_disk_ms(cluster),
 	                                    .saves_vote = saves,
 	                                    .voters = cluster->members.voters,
-	                                    .probes = true}};
+	                                    .probes = true,
+	                                    .ids = true,
+	                                    .id_window_ms = settings_id_window_ms(cluster->settings)}};
 	if (cluster->writer.saved.cell.generation < cluster->start)
 		return;
 	for (size_t i = 0; i < members->count; i++) {

@@ -166,7 +166,7 @@ static bool screen(const struct cluster *cluster, struct service_command *comman
 	log_tail(cluster->log, &tail);
 	for (size_t i = 0; i < command->commit.count; i++) {
 		struct service_commit *commit = &command->commit.rows[i];
-		const struct catalog_row *row = catalog_shown(table, commit->log);
+		const struct catalog_row *row = catalog_offered(table, commit->log);
 		const bool has_offset = stores_offset(commit);
 		if (commit->status != 0)
 			continue;

@@ -352,7 +352,7 @@ int redrive_take(struct cluster *cluster, const struct control *control, uint64_
 {
 	const struct catalog *table = &cluster->machine.logs;
 	const struct readers_row *row = readers_row(&table->readers, control->reader);
-	const struct catalog_row *letters = catalog_shown(table, control->from);
+	const struct catalog_row *letters = catalog_offered(table, control->from);
 	if (row == NULL || row->reader.log != control->log)
 		return -EIDRM;
 	if (letters == NULL || control->from == control->log)

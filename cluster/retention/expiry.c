@@ -42,12 +42,15 @@ static uint64_t first_young(const struct cluster *cluster, uint64_t limit_ns)
 	return age_older(&cluster->expiry.age, limit_ns / NS_PER_MS + 1, cluster_now(cluster));
 }
 
-static enum verdict judge(struct cluster *cluster, uint64_t entry, uint64_t time_ns, uint64_t limit_ns)
+/* The receipts of append ids never go by their timestamps, since a wrong clock must not shorten the window. */
+static enum verdict judge(struct cluster *cluster, const struct service_log *log, uint64_t entry, uint64_t time_ns)
 {
 	const struct expiry *expiry = &cluster->expiry;
+	const uint64_t limit_ns = log->retain_ns;
+	const bool of_receipts = log->id != SERVICE_DEFAULT_LOG && log->id == cluster->logs.served.receipts;
 	if (entry < first_young(cluster, limit_ns))
 		return PAST;
-	if (entry > expiry->start_entry || !trusts_clock(cluster))
+	if (entry > expiry->start_entry || (of_receipts && !MUTANT(RECEIPTS_GO_BY_CLOCK)) || !trusts_clock(cluster))
 		return FRESH;
 	const uint64_t now_ns = cluster->host->time_ns(cluster->host);
 	if (time_ns < CLOCK_SET_NS || time_ns > now_ns + CLOCK_FAR_NS)
@@ -69,9 +72,9 @@ static void take(struct cluster *cluster, int status)
 		expiry->low = expiry->high;
 		return;
 	}
-	const uint64_t limit_ns = expiry->log.retain_ns;
-	const enum verdict verdict = status == 0 ? judge(cluster, read->record.entry, read->record.time_ns, limit_ns)
-	                                         : WRONG;
+	const enum verdict verdict = status == 0
+	                                     ? judge(cluster, &expiry->log, read->record.entry, read->record.time_ns)
+	                                     : WRONG;
 	const uint64_t overdue_ns = PART_AGE_FACTOR * service_part_span_ns(&expiry->log);
 	/* Ignore the timestamp: the rest of the part may be as old, but seem young as it came after the start. */
 	if (verdict == PAST && overdue_ns != 0 && read->record.size > 0 &&
@@ -144,8 +147,7 @@ static void propose_only(struct cluster *cluster)
 		return;
 	if (expiry->high > expiry->log.first_offset && log_oldest(cluster->log, &oldest) &&
 	    oldest.next_offset == expiry->high) {
-		if (log_head(cluster->log, &head) &&
-		    judge(cluster, head.entry, oldest.time_ns, expiry->log.retain_ns) == PAST)
+		if (log_head(cluster->log, &head) && judge(cluster, &expiry->log, head.entry, oldest.time_ns) == PAST)
 			expiry->trim.offset = expiry->high;
 		/* The next segment may be past the limit, too, so check again at the next tick. */
 		if (expiry->trim.offset == expiry->high)
@@ -291,9 +293,8 @@ bool expiry_awaits(struct cluster *cluster, uint32_t log, const struct service_r
 	const struct catalog_row *row = catalog_row(&cluster->machine.logs, log);
 	if (row == NULL || record->offset != readers_kept(&cluster->machine.logs.readers, log))
 		return false;
-	const uint64_t limit_ns = row->log.retain_ns;
 	return has_grown(&row->log) ||
-	       (limit_ns > 0 && judge(cluster, record->entry, record->time_ns, limit_ns) != FRESH);
+	       (row->log.retain_ns > 0 && judge(cluster, &row->log, record->entry, record->time_ns) != FRESH);
 }
 
 static void read_done(void *arg, struct log_read *read)

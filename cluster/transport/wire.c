@@ -261,6 +261,24 @@ static void fill_raft_body(const struct message *message, Peer__Header *header, 
 	}
 }
 
+static Peer__Alive alive_of(const struct message_alive *alive)
+{
+	return (Peer__Alive){PROTOBUF_C_MESSAGE_INIT(&peer__alive__descriptor),
+	                     alive->match,
+	                     alive->candidate,
+	                     alive->your_start,
+	                     alive->your_match,
+	                     alive->time_ns,
+	                     alive->condition,
+	                     alive->disk_ms,
+	                     alive->saves_vote,
+	                     alive->deaf,
+	                     alive->voters,
+	                     alive->probes,
+	                     alive->ids,
+	                     alive->id_window_ms};
+}
+
 static void fill_body(const struct message *message, Peer__Header *header, union body *body)
 {
 	const struct message_request *request = &message->request;
@@ -302,18 +320,7 @@ static void fill_body(const struct message *message, Peer__Header *header, union
 		header->fetch = &body->fetch;
 		break;
 	case PEER__HEADER__BODY_ALIVE:
-		body->alive = (Peer__Alive){PROTOBUF_C_MESSAGE_INIT(&peer__alive__descriptor),
-		                            message->alive.match,
-		                            message->alive.candidate,
-		                            message->alive.your_start,
-		                            message->alive.your_match,
-		                            message->alive.time_ns,
-		                            message->alive.condition,
-		                            message->alive.disk_ms,
-		                            message->alive.saves_vote,
-		                            message->alive.deaf,
-		                            message->alive.voters,
-		                            message->alive.probes};
+		body->alive = alive_of(&message->alive);
 		header->alive = &body->alive;
 		break;
 	default:
@@ -425,10 +432,11 @@ static int take_body(const Peer__Header *header, struct message *message)
 		return 0;
 	case PEER__HEADER__BODY_ALIVE:
 		message->alive = (struct message_alive){
-			header->alive->match,      header->alive->candidate,  header->alive->your_start,
-			header->alive->your_match, header->alive->time_ns,    header->alive->condition,
-			header->alive->disk_ms,    header->alive->saves_vote, header->alive->deaf,
-			header->alive->voters,     header->alive->probes};
+			header->alive->match,       header->alive->candidate,  header->alive->your_start,
+			header->alive->your_match,  header->alive->time_ns,    header->alive->condition,
+			header->alive->disk_ms,     header->alive->saves_vote, header->alive->deaf,
+			header->alive->voters,      header->alive->probes,     header->alive->ids,
+			header->alive->id_window_ms};
 		return 0;
 	default:
 		take_raft_body(header, message);

@@ -203,7 +203,7 @@ static int read_log(struct digest *digest, struct digest_log *log)
 	                        .offset = log->first,
 	                        .size = LOG_READ_SIZE_MAX};
 	int status = 0;
-	digest->records += cluster_is_agenda(log->name) ? 0 : end - log->first;
+	digest->records += cluster_is_internal(log->name) ? 0 : end - log->first;
 	log->next = log->first;
 	for (bool more = true; status == 0 && more && read.offset < end;)
 		status = read_some(digest, log, end, &read, &more);

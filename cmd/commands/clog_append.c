@@ -1,7 +1,7 @@
 /* Appends what a file or stdin has: as one record, or each line as one (append_lines.c). */
 #include "base/clock/clock.h"
 #include "base/error/error.h"
-#include "cmd/commands/append_lines.h"
+#include "cmd/append/append_whole.h"
 #include "cmd/options/init.h"
 #include "cmd/options/stop.h"
 #include "cmd/tool/clog.h"
@@ -26,6 +26,8 @@ struct words {
 	bool lines;
 	struct append_lines_options options; /* `at` also applies to a single record */
 	const char *path;
+	const char *id;                   /* NULL: none */
+	const char *time_text, *due_text; /* the arguments of --time and --due, or NULL */
 	char due[SERVICE_DUE_SIZE]; /* the value of its header; empty: no --due */
 	struct service_attributes attributes;
 };
@@ -117,9 +119,14 @@ static int take_option(struct words *words, int found, char *argv[], struct clog
 		return CLOG_OK;
 	case OPTION_APPEND_HEADER:
 		return take_header(&words->attributes, optarg, err);
+	case OPTION_APPEND_ID:
+		words->id = optarg;
+		return service_id_fits(strlen(optarg)) ? CLOG_OK : clog_refuse(err, SERVICE_ID_INVALID);
 	case OPTION_APPEND_TIME:
+		words->time_text = optarg;
 		return numbers_read_when("--time", optarg, &words->attributes.time_ns, err) ? CLOG_OK : CLOG_USAGE;
 	case OPTION_APPEND_DUE:
+		words->due_text = optarg;
 		return take_due(words, optarg, err);
 	case OPTION_APPEND_NULL:
 		words->attributes.null = true;
@@ -165,39 +172,71 @@ static int take_words(struct words *words, const struct target *target, int argc
 		                   words->options.cuts ? "--split" : "--end-lines");
 	if (words->options.waits && !words->lines)
 		return clog_refuse(err, "--wait needs --lines or --json");
+	if (words->id != NULL && (words->options.at != SERVICE_ANYWHERE || words->options.waits || words->options.cuts))
+		return clog_refuse(err, "--id cannot be used with --at, --wait or --split");
 	if (words->attributes.null && (words->lines || words->path != NULL))
 		return clog_refuse(
 			err, "--null cannot be used with --lines or a file: it appends one record without a value");
 	return CLOG_OK;
 }
 
-static int append_one(struct remote *remote, const struct words *words, const void *data, uint32_t size,
-                      struct clog_error *err)
+/* Returns the option whose argument meant another time one window ago, or NULL. The first try may have been then, so
+ * this one would have other attributes, and be appended again. */
+static const char *moving_option(const struct words *words, uint64_t window_ms)
 {
-	uint64_t offset = 0;
-	const int status = remote_append(remote, words->options.at, (struct service_bytes){data, size},
-	                                 &words->attributes, &offset);
+	const uint64_t now_ns = clock_ns(CLOCK_REALTIME), then_ns = now_ns - window_ms * 1000000;
+	const char *const time = words->time_text, *const due = words->due_text;
+	struct service_due due_then;
+	char text[SERVICE_DUE_SIZE];
+	uint64_t time_then_ns;
+	if (time != NULL && service_parse_when(time, strlen(time), then_ns, &time_then_ns, NULL) == 0 &&
+	    time_then_ns != words->attributes.time_ns)
+		return "--time";
+	if (due != NULL && service_due_parse(&due_then, due, strlen(due), then_ns, NULL) == 0 &&
+	    strcmp(service_due_text(&due_then, text), words->due) != 0)
+		return "--due";
+	return NULL;
+}
+
+static int append_batch(struct remote *remote, const struct words *words, const struct service_batch *batch,
+                        struct clog_error *err)
+{
+	const struct service_id id = {.text = bytes_of(words->id != NULL ? words->id : "")};
+	const struct service_target to = {.expected = words->options.at, .id = words->id != NULL ? &id : NULL};
+	struct service_state state;
+	struct service_append append;
+	service_state(remote->service, &state);
+	const char *const moving = to.id != NULL && state.id_window_ms != 0 ? moving_option(words, state.id_window_ms)
+	                                                                    : NULL;
+	if (moving != NULL)
+		return clog_refuse(
+			err, "with --id, %s needs a date: a repeat would mean another time, and be appended again",
+			moving);
+	const int status = remote_append_batch(remote, to, batch, &append);
+	if (status == -EMSGSIZE && words->lines)
+		return clog_fail(err, status, "nothing was appended: " APPEND_WHOLE_TOO_LARGE);
+	const char *const unknown = to.id != NULL ? "the outcome is unknown (it is safe to repeat the command now)"
+	                                          : "the outcome is unknown (the record may still appear in the log)";
 	if (status != 0)
-		return append_lines_fail(remote, status, words->options.at,
-		                         service_unknown(status)
-		                                 ? "the outcome is unknown (the record may still appear in the log)"
-		                                 : "nothing was appended",
-		                         err);
-	output_print(err, "%" PRIu64 "\n", offset);
+		return append_lines_fail(remote, status, to.expected,
+		                         service_unknown(status) ? unknown : "nothing was appended", err);
+	if (append.repeated)
+		clog_say(&(struct clog_error){.text = "repeated: the log already has this append; nothing was added"});
+	if (words->lines)
+		output_print(err, "%" PRIu64 " %" PRIu32 "\n", append.first_offset, batch->count);
+	else
+		output_print(err, "%" PRIu64 "\n", append.first_offset);
 	return output_flush(err);
 }
 
-static int append_record(const struct target *target, const struct words *words, struct input *input,
-                         struct clog_error *err)
+static int read_record(const struct words *words, struct input *input, struct service_builder *builder,
+                       struct clog_error *err)
 {
 	char *const data = malloc(SERVICE_RECORD_SIZE_MAX);
-	ssize_t size = -1;
 	if (data == NULL)
-		clog_error_set(err, -ENOMEM, "out of memory");
-	else
-		size = words->attributes.null ? 0 : input_read_all(input, data, SERVICE_RECORD_SIZE_MAX, err);
+		return clog_fail(err, -ENOMEM, "out of memory");
+	const ssize_t size = words->attributes.null ? 0 : input_read_all(input, data, SERVICE_RECORD_SIZE_MAX, err);
 	int status = CLOG_FAILED;
-	struct remote remote;
 	if (size == 0 && !words->attributes.null)
 		clog_error_set(err, -EINVAL, "nothing was appended: %s is empty", input->name);
 	else if (size > (ssize_t)SERVICE_RECORD_SIZE_MAX)
@@ -205,13 +244,29 @@ static int append_record(const struct target *target, const struct words *words,
 		               "nothing was appended: %s is too large for one record (at most %u bytes); to append "
 		               "each line as a record, use --lines",
 		               input->name, SERVICE_RECORD_SIZE_MAX);
+	else if (size >= 0 && service_builder_add(builder, data, (size_t)size, &words->attributes) != 0)
+		clog_error_set(err, -ENOMEM, "out of memory");
 	else if (size >= 0)
+		status = CLOG_OK;
+	free(data);
+	return status;
+}
+
+/* Reads the whole input, and appends it as one batch: one record, or with an id all its lines. */
+static int append_at_once(const struct target *target, const struct words *words, struct input *input,
+                          struct clog_error *err)
+{
+	struct service_builder builder = {0};
+	struct remote remote;
+	int status = words->lines ? append_whole_read(input, &words->options, &builder, err)
+	                          : read_record(words, input, &builder, err);
+	if (status == CLOG_OK)
 		status = remote_open(&remote, target, 1, err);
 	if (status == CLOG_OK) {
-		status = append_one(&remote, words, data, (uint32_t)size, err);
+		status = append_batch(&remote, words, &builder.batch, err);
 		remote_close(&remote);
 	}
-	free(data);
+	service_builder_finish(&builder);
 	return status;
 }
 
@@ -237,18 +292,18 @@ int clog_append(const struct target *target, int argc, char *argv[], struct clog
 	if (status != CLOG_OK)
 		return status;
 	struct target appending = *target;
-	appending.early.session = true;
+	appending.early.session = words.id == NULL;
 	appending.waits = words.options.waits;
 	target = &appending;
-	if (!words.lines) {
-		status = append_record(target, &words, &input, err);
+	words.options.attributes = service_attributes_size(&words.attributes) == 0 ? NULL : &words.attributes;
+	if (!words.lines || words.id != NULL) {
+		status = append_at_once(target, &words, &input, err);
 		input_close(&input);
 		return status;
 	}
 	struct remote remote;
 	status = remote_open(&remote, target, 1, err);
 	if (status == CLOG_OK) {
-		words.options.attributes = service_attributes_size(&words.attributes) == 0 ? NULL : &words.attributes;
 		status = append_lines(&remote, &input, &words.options, err);
 		input_close(&input);
 		remote_close(&remote);

@@ -33,7 +33,9 @@ static int save(void *arg, const struct service_setting *settings, size_t count,
 	const struct cluster_saved saved = {.settings = settings, .setting_count = count};
 	struct service_state state;
 	service_state(copy->fetch.remote->service, &state);
-	copy->settings_entry = state.settings_entry;
+	/* Every new cluster has the setting for ids, so that alone is not worth a mention. */
+	const bool has_own = count != 1 || strcmp(settings->key, SERVICE_IDS_KEY) != 0;
+	copy->settings_entry = has_own ? state.settings_entry : 0;
 	return backup_begin(&copy->fetch.backup, &saved, err) == 0 ? CLOG_OK : CLOG_FAILED;
 }
 

@@ -30,6 +30,8 @@ struct source {
 static const char *of(const struct digest_log *log)
 {
 	static char text[sizeof " in the waiting-job data of the log ''" + SERVICE_LOG_NAME_SIZE];
+	if (strcmp(log->name, CLUSTER_RECEIPTS_NAME) == 0)
+		return " in the list of recent append ids";
 	const char *const hidden = cluster_is_agenda(log->name)      ? " in the waiting-job data"
 	                           : cluster_is_companion(log->name) ? " in the compacted part"
 	                                                             : "";
@@ -89,7 +91,7 @@ static bool compare_range(const struct source *a, const struct digest_range *lef
 		        a->name, b->name, first, next - 1, of(log));
 		return true;
 	}
-	*compared += cluster_is_agenda(log->name) ? 0 : next - first;
+	*compared += cluster_is_internal(log->name) ? 0 : next - first;
 	if (whole && left->checksum == right->checksum && left->damaged == right->damaged)
 		return true;
 	if (folders)
@@ -176,7 +178,7 @@ static uint64_t count_records(const struct digest *digest)
 	if (digest->log != NULL)
 		return digest->records;
 	for (size_t i = 0; i < digest->count; i++)
-		count += cluster_is_agenda(digest->logs[i].name) ? 0 : digest->logs[i].next - digest->logs[i].first;
+		count += cluster_is_internal(digest->logs[i].name) ? 0 : digest->logs[i].next - digest->logs[i].first;
 	return count;
 }
 
@@ -215,7 +217,7 @@ static int compare_all(struct source *sources, int count, bool any_cluster, stru
 		for (size_t k = 0; k < sources[i].digest.count; k++) {
 			const char *const name = sources[i].digest.logs[k].name;
 			sources[i].logs += !cluster_is_companion(name);
-			compacted = compacted || (cluster_is_companion(name) && !cluster_is_agenda(name));
+			compacted = compacted || (cluster_is_companion(name) && !cluster_is_internal(name));
 		}
 		if (tell_damage(&sources[i]))
 			same = false;

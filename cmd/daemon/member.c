@@ -89,6 +89,7 @@ static int run(const struct options *told, const struct tls_context *tls, step_c
 	                                  .address = told->advertise != NULL ? told->advertise : told->peer,
 	                                  .seeds = seeds,
 	                                  .level = told->level,
+	                                  .ids = told->level == SERVICE_LEVEL_MAX,
 	                                  .groups = told->kafka != NULL,
 	                                  .bootstrap = told->bootstrap};
 	for (char *rest = list, *seed; (seed = strsep(&rest, ",")) != NULL && told->join != NULL;)

@@ -15,6 +15,7 @@ enum { CLOG_ABSENT = 3, CLOG_MISMATCH = 4, CLOG_UNKNOWN = 5 };
 int clog_cert(const struct target *target, int argc, char *argv[], struct clog_error *err);
 int clog_cluster(const struct target *target, int argc, char *argv[], struct clog_error *err);
 int clog_raise(const struct target *target, int argc, char *argv[], struct clog_error *err); /* clog cluster raise */
+int clog_ids(const struct target *target, int argc, char *argv[], struct clog_error *err);
 int clog_compression(const struct target *target, int argc, char *argv[], struct clog_error *err);
 int clog_verify(const struct target *target, int argc, char *argv[], struct clog_error *err);
 int clog_restore(const struct target *target, int argc, char *argv[], struct clog_error *err);

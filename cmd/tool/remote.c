@@ -418,23 +418,31 @@ static void on_appended(struct service_append *append, void *arg)
 	*(bool *)arg = true;
 }
 
-int remote_append(struct remote *remote, uint64_t expected, struct service_bytes value,
-                  const struct service_attributes *attributes, uint64_t *offset)
+int remote_append_batch(struct remote *remote, struct service_target to, const struct service_batch *batch,
+                        struct service_append *append)
 {
-	const struct service_target to = {.log = remote->log, .expected = expected};
-	struct service_builder builder = {0};
-	struct service_append append;
 	bool done = false;
+	to.log = remote->log;
 	uv_update_time(&remote->loop);
-	int rc = service_builder_add(&builder, value.data, value.size, attributes);
-	if (rc == 0)
-		rc = service_append_to(remote->service, &append, &to, &builder.batch, on_appended, &done);
-	service_builder_finish(&builder);
+	const int rc = service_append_to(remote->service, append, &to, batch, on_appended, &done);
 	if (rc != 0)
 		return rc;
 	remote_wait(remote, &done);
+	return append->status;
+}
+
+int remote_append(struct remote *remote, uint64_t expected, struct service_bytes value,
+                  const struct service_attributes *attributes, uint64_t *offset)
+{
+	struct service_builder builder = {0};
+	struct service_append append = {0};
+	int rc = service_builder_add(&builder, value.data, value.size, attributes);
+	if (rc == 0)
+		rc = remote_append_batch(remote, (struct service_target){.expected = expected}, &builder.batch,
+		                         &append);
+	service_builder_finish(&builder);
 	*offset = append.first_offset;
-	return append.status;
+	return rc;
 }
 
 static void on_changed(struct service_key_change *change, void *arg)

@@ -71,6 +71,9 @@ void remote_forget(struct remote *remote, struct remote_question *question);
 /* Sends what was asked now. Otherwise that happens at the next wait, and the server is idle until then. */
 void remote_send(struct remote *remote);
 
+/* Appends a batch to the log, whose id this fills in, and waits for the answer. Returns the service's status. */
+int remote_append_batch(struct remote *remote, struct service_target to, const struct service_batch *batch,
+                        struct service_append *append);
 /* Appends a record to the log, and waits for its offset; attributes may be NULL. Returns the service's status. */
 int remote_append(struct remote *remote, uint64_t expected, struct service_bytes value,
                   const struct service_attributes *attributes, uint64_t *offset);

@@ -38,6 +38,9 @@ const char *remote_meaning(int status)
 		       "--cap SIZE'";
 	case -ENODATA:
 		return "the log is compacted, so every record needs a key";
+	case -ENOPROTOOPT:
+	case -ETOOMANYREFS:
+	case -EREMOTEIO:
 	case -EDOM:
 	case -ERANGE:
 		return service_error(status)->message;

@@ -4,15 +4,14 @@
 
 #include "base/error/error.h"
 #include "base/observe/observe.h"
-#include "base/parse/parse.h"
 #include "fs/files/acl.h"
+#include "fs/files/admin_text.h"
 #include "fs/files/mapped.h"
 #include "fs/files/readers.h"
 #include "fs/files/stand_in.h"
 #include "fs/inotify/inotify.h"
 #include "service/gate/gate.h"
 #include "service/text/reader_text.h"
-#include "service/text/retention.h"
 #include "service/text/typed.h"
 
 #include <errno.h>
@@ -131,141 +130,15 @@ static void start(struct admin_command *admin, struct fs *fs, fuse_req_t req)
 	reply_error(req, rc);
 }
 
-/* Takes what was written as a text: without the newline at its end. False when it is none. */
-static bool take_text(const char *data, size_t size, char text[static ADMIN_TEXT_SIZE])
-{
-	if (size > 0 && data[size - 1] == '\n')
-		size--;
-	if (size >= ADMIN_TEXT_SIZE || memchr(data, '\0', size) != NULL)
-		return false;
-	memcpy(text, data, size);
-	text[size] = '\0';
-	return true;
-}
-
-static bool parse_role(const char *text, struct service_command *command)
-{
-	command->kind = SERVICE_TRANSFER;
-	if (strcmp(text, "leader") == 0)
-		return true;
-	command->kind = SERVICE_SET_ROLE;
-	for (enum service_role role = SERVICE_VOTER; role <= SERVICE_SPARE; role++)
-		if (strcmp(text, service_role_name(role)) == 0) {
-			command->role = role;
-			return true;
-		}
-	return false;
-}
-
-/* Makes one blank of all that stands between words: ends of lines, tabs, byte-order marks, quotation marks, commas
- * and comments. */
-static void tidy(const char *text, char words[static ADMIN_TEXT_SIZE])
-{
-	size_t size = 0;
-	snprintf(words, ADMIN_TEXT_SIZE, "%s", text);
-	for (char *at = words; *at != '\0'; at++)
-		memset(at, ' ', auth_blank(at, strlen(at)));
-	service_typed_clean(words);
-	for (const char *at = words; *at != '\0'; at++) {
-		if (strchr(" \t\r\n", *at) == NULL)
-			words[size++] = *at;
-		else if (size > 0 && words[size - 1] != ' ')
-			words[size++] = ' ';
-	}
-	words[size > 0 && words[size - 1] == ' ' ? size - 1 : size] = '\0';
-}
-
-/* `>>` changes the settings that it names, and keeps the others. */
-static bool adds(const struct write *write)
-{
-	return (write->file.flags & O_APPEND) != 0;
-}
-
-static bool parse_retention(const char *text, bool keeps, struct service_command *command, struct clog_error *err)
-{
-	struct retention retention;
-	if (retention_parse(&retention, text, err) != 0)
-		return false;
-	command->kind = SERVICE_RETAIN;
-	command->retain = (struct service_retention){retention.bytes, retention.time_ns, retention.cap};
-	command->kept = keeps ? retention.absent : 0;
-	return true;
-}
-
-static bool parse_delivery(const char *text, bool keeps, struct service_command *command,
-                           char name[SERVICE_LOG_NAME_SIZE], struct clog_error *err)
-{
-	return service_delivery_parse(&command->delivery, name, keeps ? &command->kept : NULL, text, err) == 0;
-}
-
 /* Completes the command with what its text says, which parse has found valid. Errors as for gate_dead_letter, with a sentence. */
 static int resolve_delivery(struct admin_command *admin, const char *words, bool keeps, struct clog_error *err)
 {
 	struct service_command *command = &admin->command.command;
 	char name[SERVICE_LOG_NAME_SIZE];
-	if (!parse_delivery(words, keeps, command, name, err))
+	if (!admin_text_delivery(words, keeps, command, name, err))
 		return -ENOMEM;
 	const int rc = name[0] == '\0' ? 0 : gate_dead_letter(&admin->caller, name, &command->delivery.dead_letter);
 	return rc == 0 ? 0 : clog_error_set(err, rc == -EAGAIN ? -EACCES : rc, "%s", admin->caller.refusal);
-}
-
-/* Makes a command of a tidy text. When it is none, gives a sentence of what may be written, and perhaps one of
- * what is wrong. */
-static bool parse(const struct write *write, const char *text, struct service_command *command, const char **allowed,
-                  struct clog_error *err)
-{
-	const uint64_t node = write->node;
-	command->kind = node_type(node_kind(node))->flag;
-	if (command->kind != 0) {
-		*allowed = "yes or no (or true/false, on/off, 1/0)";
-		return parse_switch(text, strlen(text), &command->on);
-	}
-	switch (node_kind(node)) {
-	case NODE_FIRST:
-		*allowed = "the lowest offset to keep, as a decimal number no higher than the log's 'next'";
-		command->kind = SERVICE_TRIM;
-		return records_offset(text, &command->offset);
-	case NODE_READER_OFFSET:
-		*allowed = "the offset of the next record to read, as a decimal number no higher than the log's 'next'";
-		command->kind = SERVICE_MOVE_READER;
-		return records_offset(text, &command->offset);
-	case NODE_LEVEL:
-		*allowed = "the cluster's new format level, as a number";
-		command->kind = SERVICE_RAISE;
-		return records_offset(text, &command->level);
-	case NODE_COMPRESSION:
-		*allowed = SERVICE_COMPRESSION_WORDS;
-		command->kind = SERVICE_COMPRESS;
-		return service_compression_parse(text, &command->on);
-	case NODE_RETENTION:
-		*allowed = retention_allowed;
-		return parse_retention(text, adds(write), command, err);
-	case NODE_READER_DELIVERY:
-		*allowed = SERVICE_DELIVERY_SYNTAX;
-		command->kind = SERVICE_DELIVERY;
-		return parse_delivery(text, adds(write), command, (char[SERVICE_LOG_NAME_SIZE]){0}, err);
-	default:
-		*allowed = "voter, standby, spare or leader";
-		command->member = node_number(node);
-		return parse_role(text, command);
-	}
-}
-
-/* A program that writes line by line sends a comment in a write of its own. */
-static bool is_comment(const char *text, const char *words)
-{
-	return words[0] == '\0' && strchr(text, '#') != NULL;
-}
-
-bool admin_is_valid(const struct write *write, const char *data, size_t size)
-{
-	const char *allowed;
-	struct service_command command;
-	char text[ADMIN_TEXT_SIZE], words[ADMIN_TEXT_SIZE];
-	if (!take_text(data, size, text))
-		return false;
-	tidy(text, words);
-	return is_comment(text, words) || parse(write, words, &command, &allowed, NULL);
 }
 
 void admin_set_list(struct handle *handle, fuse_req_t req, const char *text, size_t size, bool tries, admin_cb then)
@@ -340,16 +213,16 @@ static int compose(struct fs *fs, const struct write *write, const char *data, s
 	logs_path(fs, write->node, admin->file);
 	admin->node = write->node;
 	admin->command.command.log = node_log(&fs->keep, write->node);
-	bool text = take_text(data, size, admin->text);
+	bool text = admin_text_take(data, size, admin->text);
 	char words[ADMIN_TEXT_SIZE];
-	tidy(admin->text, words);
-	if (text && is_comment(admin->text, words)) {
+	admin_text_tidy(admin->text, words);
+	if (text && admin_text_is_comment(admin->text, words)) {
 		free(admin);
 		return 0;
 	}
-	int rc = parse(write, words, &admin->command.command, &allowed, &err) && text ? 0 : -EINVAL;
+	int rc = admin_text_parse(write, words, &admin->command.command, &allowed, &err) && text ? 0 : -EINVAL;
 	if (rc == 0 && admin->command.command.kind == SERVICE_DELIVERY)
-		rc = resolve_delivery(admin, words, adds(write), &err);
+		rc = resolve_delivery(admin, words, admin_text_adds(write), &err);
 	if (rc != 0) {
 		refuse_text(admin, text, allowed, err.text);
 		free(admin);

@@ -73,6 +73,13 @@ void claim_create(struct fs *fs, fuse_req_t req, uint64_t folder, const char *na
                   struct fuse_file_info *file);
 int claim_write(struct fs *fs, const struct write *write);
 
+/* ---- once.c: names that are created in once/ ---- */
+
+extern const struct handle_type handle_once;
+void once_create(struct fs *fs, fuse_req_t req, uint64_t folder, const char *name, mode_t mode,
+                 struct fuse_file_info *file);
+int once_write(struct fs *fs, const struct write *write);
+
 /* ---- append.c ---- */
 
 /* Sets the text that a read of an open `append` or `lines` returns, which describes the last acknowledged write. */

@@ -11,6 +11,7 @@ const char help_of_mount[] =
 	"  buffered      like lines, but for daemons: a write returns at once, and is only in memory. A crash can\n"
 	"                lose lines until fsync or the writer's close has succeeded\n"
 	"  due/TIME      like append, but workers do not get the record until TIME, such as due/10m\n"
+	"  once/ID       one write appends one record, and is safe to repeat: the same ID and bytes append nothing\n"
 	"  records/N     the record at offset N\n"
 	"  stream        all records, concatenated; for grep, less and tail -f\n"
 	"  follow *      reading blocks until new records arrive\n"

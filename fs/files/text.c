@@ -129,9 +129,34 @@ static int render_list(struct fs *fs, char **text, size_t *size)
 	return print(text, size, "%.*s", (int)list.size, (const char *)list.data);
 }
 
-static int render(struct fs *fs, uint64_t node, const struct auth_principal *principal, char **text, size_t *size)
+/* The short texts of status/ and cluster/. */
+static int render_cluster(struct fs *fs, uint64_t node, char **text, size_t *size)
 {
 	struct service_state state;
+	service_state(fs->service, &state);
+	switch (node_kind(node)) {
+	case NODE_VERSION:
+		return print(text, size, "%s\n", CLOG_VERSION);
+	case NODE_CONFIG:
+		return print(text, size, "%s", fs->config);
+	case NODE_LEVEL:
+		return state.level != 0 ? render_number(state.level, text, size) : print(text, size, "\n");
+	case NODE_COMPRESSION:
+		return print(text, size, "%s\n", service_compression_name(state.compresses));
+	case NODE_IDS:
+		return print(text, size, "%s\n",
+		             service_ids_print(state.id_window_ms, (char[SERVICE_IDS_TEXT_SIZE]){0}));
+	case NODE_TERM:
+		return render_number(state.term, text, size);
+	case NODE_COMMIT:
+		return render_number(state.commit, text, size);
+	default:
+		return render_member(fs, node, text, size);
+	}
+}
+
+static int render(struct fs *fs, uint64_t node, const struct auth_principal *principal, char **text, size_t *size)
+{
 	struct service_log log;
 	struct service_reader reader = {0};
 	if (logs_of(fs, node, &log) != 0 || (node_is_of_reader(node) && readers_of(fs, node, &reader) != 0))
@@ -139,7 +164,6 @@ static int render(struct fs *fs, uint64_t node, const struct auth_principal *pri
 	const enum service_command_kind flag = node_type(node_kind(node))->flag;
 	if (flag != 0)
 		return render_number(service_flag_is_on(service_command_row(flag), &log, &reader), text, size);
-	service_state(fs->service, &state);
 	switch (node_kind(node)) {
 	case NODE_ACL:
 		return render_list(fs, text, size);
@@ -173,20 +197,8 @@ static int render(struct fs *fs, uint64_t node, const struct auth_principal *pri
 		return render_health(fs, principal, text, size);
 	case NODE_METRICS:
 		return render_metrics(fs, text, size);
-	case NODE_VERSION:
-		return print(text, size, "%s\n", CLOG_VERSION);
-	case NODE_CONFIG:
-		return print(text, size, "%s", fs->config);
-	case NODE_LEVEL:
-		return state.level != 0 ? render_number(state.level, text, size) : print(text, size, "\n");
-	case NODE_COMPRESSION:
-		return print(text, size, "%s\n", service_compression_name(state.compresses));
-	case NODE_TERM:
-		return render_number(state.term, text, size);
-	case NODE_COMMIT:
-		return render_number(state.commit, text, size);
 	default:
-		return render_member(fs, node, text, size);
+		return render_cluster(fs, node, text, size);
 	}
 }
 

@@ -5,6 +5,7 @@
 #include "net/http/http_hint.h"
 #include "net/http/protocol/http_status.h"
 #include "net/http/protocol/protocol.h"
+#include "net/http/records/http_id.h"
 #include "net/http/records/records.h"
 
 #include <errno.h>
@@ -221,6 +222,9 @@ static int take_lines(struct http_request *request, struct http_lines *lines, st
 		rc = http_attributes_take(lines, &request->attributes, &request->attributes_size, err);
 	if (rc == 0 && request->target.route->handler == http_keys_run)
 		rc = http_keys_take(request, lines, err);
+	if (rc == 0 && request->target.route->right == HTTP_RIGHT_PRODUCE &&
+	    http_route_serves(request->target.route, request->method))
+		rc = http_id_take(request, lines, err);
 	if (rc == 0 && request->target.route->handler == http_locks_break)
 		rc = http_locks_take(&request->target, err);
 	if (rc == 0 && request->target.has_cluster)

@@ -40,6 +40,7 @@ static void release(struct http_request *request)
 	http_admin_destroy(request->admin);
 	free(request->keys);
 	free(request->attributes);
+	free(request->id);
 	free(request->warning);
 	free(request->body);
 	free(request->out);

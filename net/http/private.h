@@ -163,6 +163,9 @@ struct http_request {
 	struct trace_context trace; /* of the client's span; all 0: none */
 	void *attributes;           /* of the record in the body, encoded; NULL: none */
 	uint32_t attributes_size;
+	char *id;               /* the Idempotency-Key, if it protects the append; else NULL */
+	uint32_t id_window_s;
+	const char *id_warning; /* why that header was ignored; static, or NULL */
 	char *body; /* a NUL behind it */
 	size_t body_size;
 	size_t body_max;      /* bytes that it may have */

@@ -341,6 +341,18 @@ void gate_worker(const struct gate_caller *caller, uint32_t pid, struct service_
 	memccpy(worker->name, auth_text(&caller->principal, text), '\0', sizeof worker->name - 1);
 }
 
+void gate_id(const struct gate_caller *caller, struct service_bytes text, struct service_id *id)
+{
+	_Static_assert(AUTH_TEXT_SIZE <= SERVICE_ID_PRINCIPAL_SIZE, "no name is cut");
+	struct auth_principal principal = caller->principal;
+	if (principal.kind == AUTH_USER) /* a user's name is not always looked up in time */
+		principal.name = NULL;
+	id->text = text;
+	id->scope = (struct service_bytes){0};
+	id->caller = 0;
+	auth_text(&principal, id->principal);
+}
+
 struct pool_user gate_user(const struct gate_caller *caller)
 {
 	return auth_pool_user(caller->policy, &caller->principal, caller->address);

@@ -83,6 +83,9 @@ void gate_commit(struct gate_caller *caller, struct service_command *command);
 /* Fills in the caller's name and pid (0: unknown), as listings show the holder of a reader, a job or a lock. */
 void gate_worker(const struct gate_caller *caller, uint32_t pid, struct service_worker *worker);
 
+/* Makes the caller's id for an append (service/ids.h). It borrows the text. */
+void gate_id(const struct gate_caller *caller, struct service_bytes text, struct service_id *id);
+
 /* The caller as a user of pools (base/pool/pool.h), for the field `user` of a request. */
 struct pool_user gate_user(const struct gate_caller *caller);
 /* If a limit has just refused the caller with this errno, returns the sentence of pool_reason; else NULL. The sentence

@@ -49,6 +49,8 @@ static struct observe_field *put_arguments(struct observe_field *next, const str
 		*next++ = OBSERVE_NUMBER("broken", command->status == 0 ? command->lock_count : 0);
 	} else if (kind == SERVICE_RAISE) {
 		*next++ = OBSERVE_NUMBER("to", command->level);
+	} else if (kind == SERVICE_IDS) {
+		*next++ = OBSERVE_NUMBER("seconds", command->window_ms / 1000);
 	} else if (kind == SERVICE_SET) {
 		*next++ = OBSERVE_NUMBER("size", command->set.size);
 	} else if (kind == SERVICE_REMOVE_READER) {

@@ -375,10 +375,11 @@ const struct mutant mutants[] = {
          .test = "broker/a_leader_without_kafka_hands_over_once",
          INSIDE(BROKER_NOT_SOUGHT),
          .bound = 2000},
-#include "tests/mutants/mutants_logs.def"
 #include "tests/mutants/mutants_agenda.def"
+#include "tests/mutants/mutants_dedup.def"
+#include "tests/mutants/mutants_ids.def"
 #include "tests/mutants/mutants_keys.def"
 #include "tests/mutants/mutants_locks.def"
-#include "tests/mutants/mutants_dedup.def"
+#include "tests/mutants/mutants_logs.def"
 };
 const size_t mutant_count = sizeof mutants / sizeof mutants[0];

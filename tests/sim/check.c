@@ -134,6 +134,8 @@ static void place(struct sim *sim, struct check_append *append)
 	uint64_t offset = check->logs[append->log].next_offset;
 	if (append->stream != NULL)
 		check_producer_placed(append);
+	if (append->id.used)
+		ids_check_placed(append);
 	if (append->placed && !check_is_loose(append))
 		world_break(world, "append %" PRIu64 " is in the log twice: at %" PRIu64 " and at %" PRIu64,
 		            append->number, append->place, offset);
@@ -176,7 +178,7 @@ void check_add_record(struct sim *sim, struct check_log *log, const struct log_f
 }
 
 /* It goes to the end of the log that it was sent to, whatever the frame's runs say; to a removed log it is void. Only a
- * producer's may be void otherwise. */
+ * producer's, or one with an id, may be void otherwise. */
 static void take_record(struct sim *sim, const struct log_frame *frame, uint32_t item, struct check_append *append,
                         uint32_t i)
 {
@@ -189,7 +191,7 @@ static void take_record(struct sim *sim, const struct log_frame *frame, uint32_t
 		sim->counts.events[SIM_VOID]++;
 		return;
 	}
-	if (run != NULL && run->offset == LOG_RUN_VOID && append->stream != NULL)
+	if (run != NULL && run->offset == LOG_RUN_VOID && (append->stream != NULL || append->id.used))
 		return;
 	if (i == 0)
 		place(sim, append);
@@ -241,7 +243,8 @@ static void take_records(struct sim *sim, const struct log_frame *frame)
 		log_frame_item(frame, item, &data, &size);
 		const struct check_append *found = recognize(check, data, size, &i);
 		bool goes_on = append != NULL && next < append->count;
-		if (!goes_on && (agenda_take_item(sim, frame, item) || keys_take_item(sim, frame, item, found != NULL)))
+		if (!goes_on && (ids_take_item(sim, frame, item) || agenda_take_item(sim, frame, item) ||
+		                 keys_take_item(sim, frame, item, found != NULL)))
 			continue;
 		if (found == NULL || i != (goes_on ? next : 0) || (goes_on && found != append)) {
 			world_break(&sim->world, "the record at %" PRIu64 " is none that was to be there",
@@ -256,6 +259,7 @@ static void take_records(struct sim *sim, const struct log_frame *frame)
 		world_break(&sim->world,
 		            "append %" PRIu64 " is committed in part: entry %" PRIu64 " has %u of %u records",
 		            append->number, header->entry, next, append->count);
+	ids_check_frame(sim);
 	keys_check_changes(sim);
 }
 

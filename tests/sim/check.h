@@ -68,6 +68,17 @@ struct check_append {
 	uint64_t rank;                          /* of `of`: among the committed batches of its stream */
 	bool due;                               /* all batches before it were committed when it was sent; */
 	const struct check_append *behind;      /* or the one before it was last given to the same member, as this */
+	struct {
+		bool allowed; /* ids were on, at the member and in the truth, when it was given */
+		bool repeats; /* it had a receipt by then */
+		/* Of `of`. */
+		bool used;              /* it has an id (ids.h) */
+		bool forgotten;         /* it was committed again after its receipt had gone */
+		unsigned tries, firsts; /* how often it was given, and acknowledged as no repeat */
+		uint32_t log;           /* where its last receipt is; 0: it has none */
+		uint64_t offset;
+		struct check_append *unmatched; /* the next in ids_life.unmatched */
+	} id;
 	uint32_t count;
 	uint32_t sizes[CHECK_COUNT_MAX];
 };
@@ -139,6 +150,7 @@ struct check_log {
 	uint64_t least_kept;   /* bytes that any retention asked for left; UINT64_MAX while there was none */
 	uint64_t forgotten;    /* the last entry that moved or removed its SERVICE_REDRIVE_READER */
 	uint32_t agenda_of;    /* the reader whose agenda it is; 0: it is none */
+	bool receipts;         /* it has those of ids, and the default log stands in as its owner */
 	/* Compaction. */
 	struct check_log *owner;     /* of a companion, or of an agenda's reader; else NULL */
 	struct check_log *companion; /* NULL: none */
@@ -151,6 +163,12 @@ struct check_log {
 	uint64_t pass_asked_us;
 	uint64_t key_ends[CHECK_KEYS_MAX]; /* the offset after each key's last record */
 };
+
+/* Whether it has neither records of users nor copies of them. */
+static inline bool check_is_internal(const struct check_log *log)
+{
+	return log->agenda_of != 0 || log->receipts;
+}
 
 /* A record of a work queue. */
 struct check_job {
@@ -405,7 +423,7 @@ void check_producer_placed(struct check_append *append);
 void check_producer_finally(const struct check_append *append);
 /* Whether there is reason to refuse it with -EALREADY, -EILSEQ or -EKEYREVOKED. */
 bool check_producer_refused(const struct check_append *append, int status);
-/* Whether it is of a producer whose row may have been evicted: then it may be committed twice. */
+/* Whether its producer's row may have been evicted, or its id's receipt is gone: then it may be committed twice. */
 bool check_is_loose(const struct check_append *append);
 void check_producers_finish(struct check *check);
 

@@ -156,6 +156,9 @@ static bool well_refused(const struct check_append *append, int status)
 	case -EKEYREVOKED:
 	case -ENOKEY:
 		return check_producer_refused(append, status);
+	case -ENOPROTOOPT:
+	case -EREMOTEIO:
+		return ids_may_refuse(append, status);
 	case -EIDRM:
 	case -EUCLEAN:
 		return check_absence(append->node, append->log, status);
@@ -225,6 +228,8 @@ void check_answer(struct check_append *append, int status)
 	shares_judge(sim, SHARE_NO_SPACE, excuses_short_since(sim, append->sent_us));
 	if (append->session.id != 0)
 		shares_judge(sim, SHARE_SESSION, is_broken(append));
+	if (append->of->id.used)
+		ids_check_answer(append, status);
 	if (append->patient)
 		shares_judge(sim, SHARE_PATIENT, may_give_up(append));
 	if (status == 0) {

@@ -152,6 +152,8 @@ void check_logs_take(struct sim *sim, const struct log_frame *frame)
 		return;
 	world_trace(&sim->world, "  it is command %d for log %u, offset %" PRIu64, (int)control.type, control.log,
 	            control.offset);
+	if (ids_take_control(sim, &control))
+		return;
 	sim->counts.events[SIM_RAISED] += control.type == CONTROL_LEVEL;
 	if (control.log < CHECK_LOGS_MAX)
 		take_settings(sim, &control);
@@ -335,8 +337,8 @@ bool check_unreadable(struct node *node, struct service_read *found)
 		const struct service_log shown = look_served(node->cluster, id);
 		read.log = id;
 		read.offset = shown.first_offset;
-		/* No user can read an agenda, so this stands in for a scrub that would take a day to come. */
-		const bool tells = check->logs[id].agenda_of != 0 && node->sim->schedule.calm &&
+		/* No user can read an agenda or receipts, so this stands in for a scrub that would take a day. */
+		const bool tells = check_is_internal(&check->logs[id]) && node->sim->schedule.calm &&
 		                   node->door.scrub_ms == 0;
 		while (good && read.offset < shown.next_offset)
 			good = read_on(look_log(node->cluster), &read, tells);
@@ -344,7 +346,7 @@ bool check_unreadable(struct node *node, struct service_read *found)
 	*found = (struct service_read){.kind = SERVICE_RANGE, .log = read.log, .offset = read.offset};
 	const struct check_log *log = &check->logs[read.log];
 	/* Users come to a companion's records only through its owner. */
-	if (!good && log->owner != NULL && log->agenda_of == 0 && read.offset < log->next_offset)
+	if (!good && log->owner != NULL && !check_is_internal(log) && read.offset < log->next_offset)
 		*found = (struct service_read){.kind = SERVICE_RANGE,
 		                               .log = (uint32_t)(log->owner - check->logs),
 		                               .offset = log->records[read.offset].origin,

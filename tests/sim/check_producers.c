@@ -66,7 +66,7 @@ void check_producer_gives(struct check_append *append)
 
 bool check_is_loose(const struct check_append *append)
 {
-	return append->stream != NULL && append->stream->loose;
+	return (append->stream != NULL && append->stream->loose) || ids_is_loose(append);
 }
 
 /* Whether a producer with this id or a higher one may have lost a row. */

@@ -76,13 +76,16 @@ bool client_give(struct node *node, struct client *client, struct check_append *
 {
 	struct sim *sim = node->sim;
 	struct service_builder builder = {0};
+	const bool dressed = client != NULL || append->id.used;
+	struct service_id id;
+	uint64_t text;
 	/* Only once the life has run for a while at the lower levels. */
 	if (append == append->of) {
 		keys_dress(append);
 		append->attributed = append->key_count > 0 ||
-		                     (client != NULL && features_on(sim, FEATURE_ATTRIBUTES) &&
+		                     (dressed && features_on(sim, FEATURE_ATTRIBUTES) &&
 		                      append->number > sim->options.seed % 50 && append->number % 3 != 0);
-		if (client != NULL)
+		if (dressed)
 			times_dress(append);
 	}
 	build(append->of, &builder);
@@ -99,6 +102,7 @@ bool client_give(struct node *node, struct client *client, struct check_append *
 	                                      .expected = append->expected,
 	                                      .session = append->session.id == 0 ? NULL : &append->session,
 	                                      .sequence = append->sequence,
+	                                      .id = ids_of(append, &id, &text),
 	                                      .producer = append->producer.id == 0 ? NULL : &append->producer};
 	append->sure = append->sure && client_sees(node, append->log).id == append->log;
 	int rc = service_append_to(node->service, &append->append, &target, &builder.batch, on_append, client);

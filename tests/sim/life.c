@@ -101,6 +101,7 @@ static void begin(struct sim *sim)
 	refusals_start(sim);
 	backups_start(sim);
 	waiting_start(sim);
+	ids_start(sim);
 }
 
 static void end(struct sim *sim)

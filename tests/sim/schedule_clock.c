@@ -56,7 +56,7 @@ void schedule_clock(struct sim *sim)
 /* Nothing goes by its age sooner than it was to be kept. */
 static void check_trim(struct sim *sim, const struct check_log *log, uint64_t offset)
 {
-	if (sim->schedule.keep_ns == 0 || offset == 0 || offset > log->next_offset ||
+	if (sim->schedule.keep_ns == 0 || log->receipts || offset == 0 || offset > log->next_offset ||
 	    !shares_judge(sim, SHARE_AGE, sim->check.entries[log->records[offset - 1].entry].seen_late))
 		return;
 	uint64_t age_us = sim->world.now_us - log->records[offset - 1].seen_us;

@@ -224,6 +224,9 @@ static const char *const event_names[SIM_EVENT_COUNT] = {[SIM_RAISED] = "raised"
                                                          [SIM_LOCK_TOKEN] = "lock_token",
                                                          [SIM_LOCK_BROKEN] = "lock_broken",
                                                          [SIM_LOCK_FENCED] = "lock_fenced",
+                                                         [SIM_IDENTIFIED] = "identified",
+                                                         [SIM_ID_REPEATED] = "id_repeated",
+                                                         [SIM_ID_EXPIRED] = "id_expired",
                                                          [SIM_CAPPED] = "capped"};
 
 static void check_coverage(struct runner_result *result)

@@ -14,6 +14,7 @@
 #include "tests/sim/excuses/shares.h"
 #include "tests/sim/faults.h"
 #include "tests/sim/features/features.h"
+#include "tests/sim/features/ids.h"
 #include "tests/sim/goals.h"
 #include "tests/sim/holder.h"
 #include "tests/sim/keys/keys.h"
@@ -101,6 +102,9 @@ enum sim_event {
 	SIM_LOCK_TOKEN, /* a fencing token was compared with that of another holder */
 	SIM_LOCK_BROKEN,
 	SIM_LOCK_FENCED, /* a change was refused for its lock */
+	SIM_IDENTIFIED,  /* an append with an id was committed */
+	SIM_ID_REPEATED, /* one was answered as a repeat */
+	SIM_ID_EXPIRED,  /* one was committed again, after its receipt had gone */
 	SIM_EVENT_COUNT
 };
 
@@ -162,6 +166,7 @@ struct sim {
 	struct worker workers[WORKERS_MAX];
 	unsigned worker_count;
 	struct producer producers[PRODUCER_COUNT_MAX];
+	struct ids_life ids;
 	struct schedule schedule;
 	struct trial trial;
 	struct goals goals;

@@ -111,7 +111,7 @@ void space_check_placed(const struct check_append *append)
 {
 	const struct check_log *log = &append->sim->check.logs[append->log];
 	const uint64_t size = history_size(log);
-	if (log->cap != 0 && size >= log->cap && (append->session.id != 0 || append->stream != NULL))
+	if (log->cap != 0 && size >= log->cap && (append->session.id != 0 || append->stream != NULL || append->id.used))
 		world_break(&append->sim->world, "append %" PRIu64 " is committed to a log that has %" PRIu64
 		            " bytes, with a cap of %" PRIu64, append->number, size, log->cap);
 }

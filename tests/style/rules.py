@@ -80,10 +80,12 @@ LAYERS = {
     "cmd/lifecycle": {"cmd/options"},
     "cmd/daemon": {"cmd/options", "cmd/lifecycle"},
     "cmd/backup": {"cmd/tool"},
+    "cmd/append": {"cmd/tool", "cmd/options"},
     "cmd/consume": {"cmd/tool", "cmd/options"},
     "cmd/lock": {"cmd/tool", "cmd/options"},
     "cmd/queue": {"cmd/tool"},
-    "cmd/commands": {"cmd/backup", "cmd/consume", "cmd/lock", "cmd/queue", "cmd/tool", "cmd/options", "cmd/lifecycle"},
+    "cmd/commands": {"cmd/append", "cmd/backup", "cmd/consume", "cmd/lock", "cmd/queue", "cmd/tool", "cmd/options",
+                     "cmd/lifecycle"},
 }
 # The main headers of sub-folders. Their paragraph "May use:" names the module's other sub-folders, or single files of
 # those, that the folder may include or call. The files at the top of a module may use, and be used by, all of them.
@@ -117,8 +119,8 @@ SECOND_DOORS = {
         "base/observe": "durations limit",
         "client": "keeper",
         "log": "blocks crc disk scrub space views",
-        "service": "append attributes backlog budget change command compression cursor errors flags health keys levels "
-                   "locks logs mounts read refresh times withheld topics/configs topics/topics "
+        "service": "append attributes backlog budget change command compression cursor errors flags health ids keys "
+                   "levels locks logs mounts read refresh times withheld topics/configs topics/topics "
                    "readers/activity readers/delivery readers/letters readers/queue readers/readers readers/rosters "
                    "readers/due readers/shift readers/slip readers/words "
                    "text/attribute_text text/key_name text/printable text/reader_text text/retention "

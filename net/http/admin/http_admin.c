@@ -359,20 +359,29 @@ void http_admin_level(struct http_request *request)
 	}
 }
 
-/* ---- Compression ---- */
+/* ---- Compression and ids ---- */
+
+#define WORD_SIZE 32U
+
+/* Copies the body of a PUT, without the quotes that it has in an answer. Returns NULL for another method. */
+static const char *take_word(struct http_request *request, char word[WORD_SIZE])
+{
+	const char *const body = request->method == HTTP_PUT ? http_body_word(request) : NULL;
+	const size_t size = body != NULL ? strlen(body) : 0;
+	const size_t quotes = size >= 2 && body[0] == '"' && body[size - 1] == '"';
+	memset(word, 0, WORD_SIZE);
+	if (body != NULL && size < WORD_SIZE)
+		memcpy(word, body + quotes, size - 2 * quotes);
+	return body;
+}
 
 void http_admin_compression(struct http_request *request)
 {
 	struct service_state state;
-	char word[8] = "", text[16];
+	char word[WORD_SIZE], text[16];
 	service_state(request->http->service, &state);
 	bool on = state.compresses;
-	/* The word may be in quotes, as the answer is. */
-	const char *const body = request->method == HTTP_PUT ? http_body_word(request) : NULL;
-	const size_t size = body != NULL ? strlen(body) : 0;
-	const size_t quotes = size >= 2 && body[0] == '"' && body[size - 1] == '"';
-	if (body != NULL && size < sizeof word)
-		memcpy(word, body + quotes, size - 2 * quotes);
+	const char *const body = take_word(request, word);
 	if (body != NULL && !service_compression_parse(word, &on)) {
 		http_answer_error(request, -EINVAL, "invalid body: expected " SERVICE_COMPRESSION_WORDS);
 		return;
@@ -382,6 +391,27 @@ void http_admin_compression(struct http_request *request)
 		http_answer_text(request, 200, "application/json", text);
 	} else if (http_admin_create(request, SERVICE_COMPRESS) != NULL) {
 		request->admin->command.on = on;
+		http_admin_start(request, strdup(text));
+	}
+}
+
+void http_admin_ids(struct http_request *request)
+{
+	struct service_state state;
+	struct clog_error err;
+	char word[WORD_SIZE], window[SERVICE_IDS_TEXT_SIZE], text[SERVICE_IDS_TEXT_SIZE + 2];
+	service_state(request->http->service, &state);
+	uint64_t window_ms = state.id_window_ms;
+	const char *const body = take_word(request, word);
+	if (body != NULL && service_ids_parse(word, strlen(word), window_ms, &window_ms, &err) != 0) {
+		http_answer_error(request, -EINVAL, err.text);
+		return;
+	}
+	snprintf(text, sizeof text, "\"%s\"", service_ids_print(window_ms, window));
+	if (body == NULL) {
+		http_answer_text(request, 200, "application/json", text);
+	} else if (http_admin_create(request, SERVICE_IDS) != NULL) {
+		request->admin->command.window_ms = window_ms;
 		http_admin_start(request, strdup(text));
 	}
 }

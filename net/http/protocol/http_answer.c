@@ -136,6 +136,8 @@ void http_answer(struct http_request *request, int status, const char *type, con
 	int rc = put_head(request, status, type, headers);
 	if (rc == 0 && status < 300 && request->warning != NULL)
 		rc = PUT(request, "Clog-Warning: ", request->warning, "\r\n");
+	if (rc == 0 && status < 300 && request->id_warning != NULL)
+		rc = PUT(request, "Clog-Warning: ", request->id_warning, "\r\n");
 	if (rc == 0 && status != 304 && status != 204)
 		rc = PUT(request, "Content-Length: ", http_digits(size, digits), "\r\n");
 	if (rc == 0)

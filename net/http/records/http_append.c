@@ -4,6 +4,7 @@
 #include "base/error/error.h"
 #include "net/http/protocol/http_status.h"
 #include "net/http/protocol/protocol.h"
+#include "net/http/records/http_id.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -29,16 +30,18 @@ static const char *path_of(const char *log, const char *ending, char path[PATH_S
 
 static void tell(struct http_request *request, const struct service_append *append)
 {
-	char path[PATH_SIZE], headers[PATH_SIZE + 128], digits[HTTP_DIGITS_SIZE];
+	char path[PATH_SIZE], headers[PATH_SIZE + 128 + HTTP_ID_HEADERS_SIZE], digits[HTTP_DIGITS_SIZE];
+	char id_text[HTTP_ID_HEADERS_SIZE];
+	const char *const of_id = http_id_headers(request, id_text);
 	struct json_out json = json_out_begin();
 	json_out_number(&json, "offset", append->first_offset);
 	if (request->target.route->body == HTTP_BODY_BOOK) {
-		http_answer_json(request, 200, NULL, &json);
+		http_answer_json(request, 200, of_id, &json);
 		return;
 	}
 	const char *const offset = http_digits(append->first_offset, digits);
 	JOIN(headers, "Location: ", path_of(request->target.log, "/records/", path), offset,
-	     "\r\nClog-Offset: ", offset, "\r\n");
+	     "\r\nClog-Offset: ", offset, "\r\n", of_id);
 	json_out_number(&json, "count", append->count);
 	http_answer_json(request, 201, headers, &json);
 }
@@ -80,6 +83,11 @@ static void appended(struct service_append *append, void *arg)
 		return;
 	if (append->status == 0)
 		tell(request, append);
+	else if (request->id != NULL && service_unknown(append->status))
+		http_answer_advice(
+			request, http_status_of(append->status)->http, NULL, append->status,
+			http_status_of(append->status)->message,
+			"send the same request again now, to any member; its Idempotency-Key prevents a duplicate");
 	else
 		http_answer_error(request, append->status, NULL);
 }
@@ -87,8 +95,13 @@ static void appended(struct service_append *append, void *arg)
 static void start(struct http_request *request, const struct service_batch *batch)
 {
 	const struct trace_scope span = trace_enter(&request->trace);
-	const struct service_target target = {
-		.log = request->log, .expected = request->expected, .user = request->user};
+	struct service_id id;
+	if (request->id != NULL)
+		gate_id(&request->caller, (struct service_bytes){request->id, (uint32_t)strlen(request->id)}, &id);
+	const struct service_target target = {.log = request->log,
+	                                      .expected = request->expected,
+	                                      .id = request->id != NULL ? &id : NULL,
+	                                      .user = request->user};
 	const int rc = service_append_to(request->http->service, &request->append, &target, batch, appended, request);
 	if (rc == 0) {
 		request->append.span = span;

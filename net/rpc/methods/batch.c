@@ -10,6 +10,11 @@ static bool is_false_null(const Log__V1__Record *record)
 	return attributes != NULL && attributes->null_value && (record->value.len > 0 || attributes->newline);
 }
 
+static bool is_conditional(const Log__V1__ProduceRequest *request)
+{
+	return request->condition_case == LOG__V1__PRODUCE_REQUEST__CONDITION_EXPECTED_OFFSET;
+}
+
 const char *batch_check(const Log__V1__ProduceRequest *request)
 {
 	bool false_null = request->record != NULL && is_false_null(request->record);
@@ -34,17 +39,17 @@ const char *batch_check(const Log__V1__ProduceRequest *request)
 		return "invalid request: 'session_key' and 'sequence' require 'session'";
 	if (request->session != 0 && (request->session_key == 0 || request->sequence == 0))
 		return "invalid request: 'session_key' and 'sequence' must be non-zero when 'session' is set";
+	if (request->id.len > SERVICE_ID_SIZE_MAX || request->id_scope.len > SERVICE_ID_PRINCIPAL_SIZE)
+		return SERVICE_ID_INVALID;
+	if (request->id.len > 0 && (is_conditional(request) || request->session != 0 || request->n_locks > 0))
+		return SERVICE_ID_EXCLUDES;
 	return NULL;
-}
-
-static bool is_conditional(const Log__V1__ProduceRequest *request)
-{
-	return request->condition_case == LOG__V1__PRODUCE_REQUEST__CONDITION_EXPECTED_OFFSET;
 }
 
 static bool is_alone(const Log__V1__ProduceRequest *request)
 {
-	return is_conditional(request) || request->session != 0 || request->record == NULL || request->n_locks > 0;
+	return is_conditional(request) || request->session != 0 || request->record == NULL || request->n_locks > 0 ||
+	       request->id.len > 0;
 }
 
 bool batch_fits(const struct batch *batch, const Log__V1__ProduceRequest *request)
@@ -73,6 +78,14 @@ static int add_value(struct batch *batch, const Log__V1__ProduceRequest *request
 	                           encoded != NULL ? &attributes : NULL);
 }
 
+static int add_id(struct batch *batch, const Log__V1__ProduceRequest *request)
+{
+	batch->id_size = (uint32_t)request->id.len;
+	batch->id_caller = request->id_caller;
+	const int rc = buffer_add(&batch->id, request->id.data, request->id.len);
+	return rc == 0 ? buffer_add(&batch->id, request->id_scope.data, request->id_scope.len) : rc;
+}
+
 int batch_add(struct batch *batch, const Log__V1__ProduceRequest *request)
 {
 	int rc = request->record != NULL ? add_record(batch, request->record) : 0;
@@ -80,6 +93,8 @@ int batch_add(struct batch *batch, const Log__V1__ProduceRequest *request)
 		rc = add_record(batch, request->records[i]);
 	for (size_t i = 0; i < request->n_values && rc == 0; i++)
 		rc = add_value(batch, request, i);
+	if (rc == 0 && request->id.len > 0)
+		rc = add_id(batch, request);
 	if (rc != 0) {
 		if (is_alone(request))
 			batch_clear(batch);
@@ -99,12 +114,20 @@ int batch_add(struct batch *batch, const Log__V1__ProduceRequest *request)
 int batch_append(const struct batch *batch, const struct gate_caller *caller, struct service_append *append,
                  service_append_cb cb, void *arg)
 {
+	struct service_id id;
+	if (batch->id_size > 0) {
+		gate_id(caller, (struct service_bytes){batch->id.data, batch->id_size}, &id);
+		id.scope = (struct service_bytes){(const char *)batch->id.data + batch->id_size,
+		                                  (uint32_t)batch->id.size - batch->id_size};
+		id.caller = batch->id_caller;
+	}
 	const struct service_target target = {.log = batch->log,
 	                                      .expected = batch->expected,
 	                                      .session = batch->session.id != 0 ? &batch->session : NULL,
 	                                      .sequence = batch->sequence,
 	                                      .by_key = batch->by_key,
 	                                      .locks = {batch->locks[0], batch->locks[1]},
+	                                      .id = batch->id_size > 0 ? &id : NULL,
 	                                      .user = gate_user(caller)};
 	return service_append_to(caller->service, append, &target, &batch->records.batch, cb, arg);
 }
@@ -116,10 +139,12 @@ void batch_clear(struct batch *batch)
 	batch->expected = SERVICE_ANYWHERE;
 	batch->session = (struct service_session){0};
 	batch->locks[0] = batch->locks[1] = 0;
+	batch->id.size = batch->id_size = 0;
 }
 
 void batch_finish(struct batch *batch)
 {
 	service_builder_finish(&batch->records);
+	buffer_finish(&batch->id);
 	*batch = (struct batch){.expected = SERVICE_ANYWHERE};
 }

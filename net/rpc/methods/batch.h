@@ -18,13 +18,16 @@
 /* All zero but for expected at first (batch_clear). */
 struct batch {
 	struct service_builder records;
-	/* It is of one request that no other may join: it has a condition, a lock, a session, or many records, which are answered as one. */
+	/* It is of one request that no other may join: it has a condition, a lock, a session, an id, or many records,
+	 * which are answered as one. */
 	bool alone;
 	bool answered_once;
 	uint64_t expected;              /* SERVICE_ANYWHERE: any offset */
 	struct service_session session; /* id 0: none */
 	uint64_t sequence;
 	uint64_t locks[SERVICE_APPEND_LOCKS]; /* as in service_target */
+	struct buffer id;                     /* the id's text, of id_size bytes, and then its scope */
+	uint32_t id_size, id_caller;
 	uint32_t log; /* set by the caller */
 	bool by_key;  /* likewise: as in service_target */
 };
@@ -45,7 +48,7 @@ static inline size_t batch_memory(const struct batch *batch)
 {
 	const struct service_builder *records = &batch->records;
 	return records->data.capacity + records->sizes.capacity + records->attributes.capacity +
-	       records->attribute_sizes.capacity;
+	       records->attribute_sizes.capacity + batch->id.capacity;
 }
 
 /* What is wrong with a request; NULL: nothing. Static. */

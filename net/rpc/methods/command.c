@@ -5,6 +5,7 @@
 #include "net/rpc/methods/change.h"
 #include "net/rpc/methods/list.h"
 #include "net/rpc/methods/retries.h"
+#include "net/rpc/methods/switches.h"
 #include "proto/clog.pb-c.h"
 #include "service/readers/letters.h"
 #include "service/readers/queue.h"
@@ -283,28 +284,10 @@ static bool open_session(struct call *call, const void *data, size_t size)
 	return true;
 }
 
-static bool raise_level(struct call *call, const void *data, size_t size)
+static bool about_cluster(struct call *call, const void *data, size_t size)
 {
 	struct command *command = call->state;
-	const Clog__V1__RaiseLevelRequest *request = call_unpack(call, &clog__v1__raise_level_request__descriptor, data,
-	                                                         size);
-	if (request == NULL)
-		return true;
-	command->command.level = request->level;
-	ask(call);
-	return true;
-}
-
-static bool set_compression(struct call *call, const void *data, size_t size)
-{
-	struct command *command = call->state;
-	const Clog__V1__CompressionRequest *request = call_unpack(call, &clog__v1__compression_request__descriptor,
-	                                                          data, size);
-	if (request == NULL)
-		return true;
-	if (!service_compression_parse(request->codec, &command->command.on))
-		call_refuse(call, -EINVAL, "unknown codec: expected " SERVICE_COMPRESSION_WORDS);
-	else
+	if (switches_take(call, &command->command, data, size))
 		ask(call);
 	return true;
 }
@@ -474,8 +457,9 @@ const struct method command_methods[] = {
 	{COMMAND("RemoveLog", about_log), .leave = METHOD_LOG, .action = AUTH_ADMIN},
 	{COMMAND("CompactLog", about_log), .leave = METHOD_LOG, .action = AUTH_ADMIN},
 	{COMMAND("CheckCompaction", about_log), .leave = METHOD_LOG, .action = AUTH_ADMIN},
-	{COMMAND("RaiseLevel", raise_level), .leave = METHOD_ANY},
-	{COMMAND("SetCompression", set_compression), .leave = METHOD_ANY},
+	{COMMAND("RaiseLevel", about_cluster), .leave = METHOD_ANY},
+	{COMMAND("SetCompression", about_cluster), .leave = METHOD_ANY},
+	{COMMAND("SetIdWindow", about_cluster), .leave = METHOD_ANY},
 	{COMMAND("FindLog", about_log), .leave = METHOD_ANY},
 	{COMMAND("SetWholeParts", about_log), .leave = METHOD_LOG, .action = AUTH_ADMIN},
 	{COMMAND("ListReaders", about_reader), .leave = METHOD_ANY},

@@ -10,7 +10,8 @@
 /* Returns NULL for an unknown path. */
 const struct method *method_find(const char *path);
 
-extern const struct method produce_one, produce_to, produce_attributed, produce_by_key, produce_fenced, produce_stream;
+extern const struct method produce_one, produce_to, produce_attributed, produce_by_key, produce_fenced, produce_once,
+	produce_stream;
 /* Retries the appends that wait for space in the service's queue. */
 void produce_tick(struct rpc *rpc, uint64_t now_ms);
 extern const struct method consume_one, consume_stream;

@@ -15,7 +15,7 @@ struct sent {
 	struct sent *next;
 	uint32_t count;
 	size_t size;
-	bool answered_once, under_session;
+	bool answered_once, under_session, has_id;
 	bool answered;
 };
 
@@ -91,6 +91,12 @@ static void acknowledge(struct call *call, const struct sent *sent)
 		response.next_offset = log.next_offset;
 		response.stream_end = log.stream_end;
 	}
+	if (sent->has_id) {
+		struct service_state state;
+		service_state(call->rpc->service, &state);
+		response.repeated = sent->append.repeated;
+		response.id_window_s = state.id_window_ms / 1000;
+	}
 	for (uint32_t i = 0; i < count; i++) {
 		response.offset = sent->append.first_offset + i;
 		call_reply(call, &response.base);
@@ -152,6 +158,7 @@ static struct sent *make_sent(struct call *call)
 	sent->count = batch_count(&produce->batch);
 	sent->size = batch_size(&produce->batch);
 	sent->answered_once = produce->batch.answered_once;
+	sent->has_id = produce->batch.id_size > 0;
 	sent->under_session = produce->batch.session.id != 0;
 	return sent;
 }
@@ -375,5 +382,6 @@ const struct method produce_to = {.path = "/log.v1.Log/ProduceTo", PRODUCE};
 const struct method produce_attributed = {.path = "/log.v1.Log/ProduceAttributed", PRODUCE};
 const struct method produce_by_key = {.path = "/log.v1.Log/ProduceByKey", PRODUCE};
 const struct method produce_fenced = {.path = "/log.v1.Log/ProduceFenced", PRODUCE};
+const struct method produce_once = {.path = "/log.v1.Log/ProduceOnce", PRODUCE};
 const struct method produce_stream = {
 	.path = "/log.v1.Log/ProduceStream", .client_streams = true, .lasts = true, PRODUCE};

@@ -49,7 +49,8 @@ static bool same_state(const struct service_state *a, const struct service_state
 	       has_duplicate(a) == has_duplicate(b) && a->full == b->full &&
 	       (!a->full || a->disk_reader == b->disk_reader) && a->certificate_changes == b->certificate_changes &&
 	       a->cluster == b->cluster && a->condition == b->condition && a->level == b->level &&
-	       a->compresses == b->compresses && (a->kafka_fault == NULL) == (b->kafka_fault == NULL) &&
+	       a->compresses == b->compresses && a->id_window_ms == b->id_window_ms &&
+	       (a->kafka_fault == NULL) == (b->kafka_fault == NULL) &&
 	       (a->queue_fault == NULL) == (b->queue_fault == NULL);
 }
 
@@ -150,6 +151,7 @@ static void put_state(const struct service_state *state, const struct service_lo
 	told->level = state->level;
 	told->compresses = state->compresses;
 	told->chains = true;
+	told->id_window_ms = state->id_window_ms;
 	told->self = state->self;
 	told->leader = state->leader;
 	told->retain_bytes = log->retain_bytes;

@@ -1,4 +1,4 @@
-#include "cmd/commands/append_lines.h"
+#include "cmd/append/append_lines.h"
 #include "cmd/tool/clog.h"
 #include "service/service.h"
 #include "tests/cmd/fake_client.h"

@@ -11,8 +11,8 @@ static unsigned char image[CLUSTER_SAVED_SIZE_MAX];
 static bool has_log(const struct catalog *table, uint32_t id, const struct check_log *log)
 {
 	const struct catalog_row *row = catalog_row(table, id);
-	if (row == NULL || log->removed != 0 || log->agenda_of != 0)
-		return row == NULL && (log->removed != 0 || log->agenda_of != 0);
+	if (row == NULL || log->removed != 0 || check_is_internal(log))
+		return row == NULL && (log->removed != 0 || check_is_internal(log));
 	for (uint64_t at = log->first_offset; at < log->next_offset && !row->log.has_due; at++)
 		if (log->records[at].due_time.ns != 0)
 			return false;
@@ -60,14 +60,14 @@ static void check_restored(struct sim *sim, const struct catalog *table)
 			world_break(&sim->world, "a backup changes reader %u", id);
 }
 
-/* A backup sees no agenda. It gets the slips from listings, which queue/waiting.c checks. */
+/* A backup sees no receipts and no agenda. It gets the slips from listings, which queue/waiting.c checks. */
 static int save(void *arg, const struct cluster_saved *saved)
 {
 	const struct check *check = arg;
 	struct service_log logs[CHECK_LOGS_MAX];
 	struct cluster_saved seen = *saved;
 	for (size_t i = 0; i < saved->log_count; i++)
-		logs[i] = check->logs[saved->logs[i].id].agenda_of == 0 ? saved->logs[i] : (struct service_log){0};
+		logs[i] = check_is_internal(&check->logs[saved->logs[i].id]) ? (struct service_log){0} : saved->logs[i];
 	seen.logs = logs;
 	return cluster_saved_encode(&seen, image);
 }

@@ -37,7 +37,8 @@
 	FEATURE(AGENDA, "agenda", 600, WORKERS, 5)     /* the level is raised for it at some moment */                 \
 	FEATURE(RELEASE, "release", 600, AGENDA, 5)    /* with a time */                                               \
 	FEATURE(DUE, "due", 600, AGENDA, 5)                                                                            \
-	FEATURE(WAKE, "wake", 600, AGENDA, 5)
+	FEATURE(WAKE, "wake", 600, AGENDA, 5)                                                                          \
+	FEATURE(IDS, "ids", 500, IDS, 3)
 
 #define FEATURE_KIND(kind, ...) FEATURE_##kind,
 enum feature { FEATURES(FEATURE_KIND) FEATURE_COUNT };

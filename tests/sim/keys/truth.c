@@ -42,7 +42,7 @@ static struct service_bytes attributes_of(const struct log_frame *frame, uint32_
 
 void keys_store(struct sim *sim, struct check_log *log, const struct log_frame *frame, uint32_t item)
 {
-	if (sim->keys.count == 0 || log->agenda_of != 0)
+	if (sim->keys.count == 0 || check_is_internal(log))
 		return;
 	struct check_record *record = &log->records[log->next_offset - 1];
 	const struct service_bytes attributes = attributes_of(frame, item);

@@ -1,4 +1,4 @@
-#include "cmd/commands/append_lines.h"
+#include "cmd/append/append_lines.h"
 
 #include "base/error/error.h"
 #include "base/parse/parse.h"
@@ -283,21 +283,20 @@ static bool send_batch(struct lines *lines)
 	return true;
 }
 
-/* Compressed data and UTF-16 fall apart when they are cut at newline bytes. */
-static void warn_of_format(const struct lines *lines)
+void append_lines_warn_of_format(const struct input *input, const char *data, size_t size)
 {
-	const char *const format = parse_compression(lines->data, lines->size);
+	const char *const format = parse_compression(data, size);
 	struct clog_error warning;
 	if (format != NULL)
 		clog_error_set(
 			&warning, 0,
 			"%.200s looks like %s data, so the appended records will be unreadable; decompress it first",
-			lines->input->name, format);
-	else if (parse_is_utf16(lines->data, lines->size))
+			input->name, format);
+	else if (parse_is_utf16(data, size))
 		clog_error_set(&warning, 0,
 		               "%.200s looks like UTF-16, so the appended records will be unreadable; convert it to "
 		               "UTF-8 first",
-		               lines->input->name);
+		               input->name);
 	else
 		return;
 	clog_say(&warning);
@@ -317,7 +316,7 @@ static bool read_more(struct lines *lines)
 	lines->at_end = got <= 0;
 	lines->size += got > 0 ? (size_t)got : 0;
 	if (!lines->sniffed)
-		warn_of_format(lines);
+		append_lines_warn_of_format(lines->input, lines->data, lines->size);
 	lines->sniffed = true;
 	if (got == 0 && lines->options.ends_lines && lines->size > 0 && lines->data[lines->size - 1] != '\n')
 		lines->data[lines->size++] = '\n';

@@ -1,8 +1,9 @@
 /* append_lines: every line of an input as a record. */
-#ifndef CLOG_CMD_COMMANDS_APPEND_LINES_H
-#define CLOG_CMD_COMMANDS_APPEND_LINES_H
+#ifndef CLOG_CMD_APPEND_APPEND_LINES_H
+#define CLOG_CMD_APPEND_APPEND_LINES_H
 
 #include <stdbool.h>
+#include <stddef.h>
 #include <stdint.h>
 
 struct clog_error;
@@ -32,6 +33,9 @@ struct append_lines_options {
  * and what became of the rest. */
 int append_lines(struct remote *remote, struct input *input, const struct append_lines_options *options,
                  struct clog_error *err);
+
+/* Warns if the first bytes of an input are compressed data or UTF-16, which fall apart at newline bytes. */
+void append_lines_warn_of_format(const struct input *input, const char *data, size_t size);
 
 /* Sets the sentence for an append that failed; expected is the offset that it was to get, or SERVICE_ANYWHERE, and `what`
  * says what became of it. Returns CLOG_FAILED. */
