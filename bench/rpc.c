@@ -5,6 +5,7 @@
  *       read       gRPC: Consume              post      HTTP: POST /v1/records, one after the other on each connection
  *       etcd       etcd's Put                 redis     XADD and WAIT 1, as post
  *       nats       into the JetStream stream of the subject "bench"
+ *       produce-once, post-once    with a new id for each      fill-once    with a number of calls in place of SECONDS
  *     OUTSTANDING are under way on each connection. Prints a line when all connections are open, and, of what comes then,
  *     what bench/times.h says. SIGINT ends it early.
  *   bench_rpc KIND HOST:PORT TLS SIZE OUTSTANDING CONNECTIONS KEYS SECONDS    the same, in a cycle over so many keys
@@ -43,6 +44,15 @@ void run_fail(const char *format, ...)
 	fprintf(stderr, "\n");
 	va_end(arguments);
 	exit(1);
+}
+
+void run_make_id(char id[ID_SIZE])
+{
+	static uint64_t number;
+	number = number == 0 ? times_now_ns() : number + 1; /* no run makes one in each nanosecond */
+	memset(id, '-', ID_SIZE);
+	for (unsigned i = 0; i < 16; i++)
+		id[i] = (char)('a' + (number >> 4 * i & 15));
 }
 
 /* ---- The clock ---- */
@@ -192,16 +202,28 @@ static void set_kind(struct run *run, const char *kind, int count)
 		int count;
 		bool holds;
 	} kinds[] = {
-		{"produce", &calls_produce, 4, false}, {"stream", &calls_stream, 4, false},
-		{"read", &calls_read, 4, false},       {"etcd", &calls_etcd, 4, false},
-		{"post", &text_http, 4, false},        {"redis", &text_redis, 4, false},
-		{"kafka", &kafka_producer, 4, false}, {"fetch", &kafka_consumer, 2, false},
-		{"consume", &calls_consume, 1, false}, {"hold", &calls_produce, 1, true},
-		{"hold-post", &text_http, 1, true},    {"refused", &text_refused, 1, false},
-		{"nats", &text_nats, 4, false},        {"put", &calls_put, 5, false},
-		{"fill", &calls_fill, 5, false},       {"get", &calls_get, 5, false},
-		{"etcd", &calls_etcd, 5, false},       {"etcd-get", &calls_etcd_get, 5, false},
+		{"produce", &calls_produce, 4, false},
+		{"stream", &calls_stream, 4, false},
+		{"read", &calls_read, 4, false},
+		{"etcd", &calls_etcd, 4, false},
+		{"post", &text_http, 4, false},
+		{"redis", &text_redis, 4, false},
+		{"kafka", &kafka_producer, 4, false},
+		{"fetch", &kafka_consumer, 2, false},
+		{"consume", &calls_consume, 1, false},
+		{"hold", &calls_produce, 1, true},
+		{"hold-post", &text_http, 1, true},
+		{"refused", &text_refused, 1, false},
+		{"nats", &text_nats, 4, false},
+		{"put", &calls_put, 5, false},
+		{"fill", &calls_fill, 5, false},
+		{"get", &calls_get, 5, false},
+		{"etcd", &calls_etcd, 5, false},
+		{"etcd-get", &calls_etcd_get, 5, false},
 		{"etcd-fill", &calls_etcd_fill, 5, false},
+		{"produce-once", &calls_once, 4, false},
+		{"fill-once", &calls_fill_once, 4, false},
+		{"post-once", &text_http_once, 4, false},
 	};
 	for (size_t i = 0; i < sizeof kinds / sizeof kinds[0]; i++) {
 		if (strcmp(kinds[i].kind, kind) != 0 || kinds[i].count != count)

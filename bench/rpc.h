@@ -13,6 +13,7 @@
 #include <uv.h>
 
 #define RECORD_SIZE_MAX 8192u
+#define ID_SIZE 36U /* bytes of an id, as many as a UUID has */
 
 struct call_kind;
 struct link;
@@ -23,6 +24,7 @@ enum after { AFTER_FAIL, AFTER_AGAIN, AFTER_NOTHING };
 /* What is spoken on a connection. */
 struct protocol {
 	bool counts;                  /* it ends after so many records, and not after so many seconds */
+	bool identifies;              /* each append has a new id */
 	const struct call_kind *call; /* of gRPC; else NULL */
 	/* It is open: makes link->state, and writes what comes first. It calls run_ready once it may be loaded. */
 	void (*open)(struct link *link);
@@ -68,6 +70,7 @@ struct run {
 
 extern const struct protocol calls_produce, calls_stream, calls_consume, calls_read, calls_etcd;
 extern const struct protocol calls_put, calls_fill, calls_get, calls_etcd_fill, calls_etcd_get;
+extern const struct protocol calls_once, calls_fill_once, text_http_once;
 extern const struct protocol kafka_producer, kafka_consumer;
 extern const struct protocol text_http, text_redis, text_nats, text_refused;
 
@@ -75,6 +78,8 @@ extern const struct protocol text_http, text_redis, text_nats, text_refused;
 void run_fail(const char *format, ...) __attribute__((format(printf, 1, 2), noreturn));
 /* The connection may be loaded; when all may be, the clock starts. */
 void run_ready(struct link *link);
+/* Writes an id that no other append has had, also in earlier runs. */
+void run_make_id(char id[ID_SIZE]);
 /* So many records were answered, that began at a time. Ends the program where that was what it was for. */
 void run_count(struct run *run, uint64_t count, uint64_t begin_ns, uint64_t now_ns);
 

@@ -31,14 +31,15 @@ class RpcLoad(Load):
             return said, cpu_s(self.members) - cpu
 
 
-def load_by(kind, server, count, seconds):
-    """One turn with so many records in flight. The server is the one that leads; Redis needs none."""
+def load_by(kind, server, count, seconds, suffix=""):
+    """One turn with so many records in flight. The server is the one that leads; Redis needs none. The suffix "-once"
+    gives each record an id."""
     if kind == "mount":
         load, arguments = Load(), (server.path("log/append"), RECORD_SIZE, count)
     else:
         connections = -(-count // CALLS_MAX) if kind in ("grpc", "etcd") else 1 if kind == "nats" else count
         if kind in ("grpc", "http"):
-            target = "produce" if kind == "grpc" else "post", getattr(server, kind), server.client
+            target = ("produce" if kind == "grpc" else "post") + suffix, getattr(server, kind), server.client
         else:
             target = kind, f"127.0.0.1:{REDIS_PORT}" if kind == "redis" else server.address, "-"
         load, arguments = RpcLoad(), (*target, RECORD_SIZE, count // connections, connections)

@@ -54,8 +54,7 @@ struct calls {
 /* Puts the head of a field of bytes. */
 static unsigned char *put_field(unsigned char *at, unsigned field, size_t size)
 {
-	*at++ = (unsigned char)(field << 3 | 2);
-	return framing_put_varint(at, size);
+	return framing_put_varint(framing_put_varint(at, field << 3 | 2), size);
 }
 
 /* Ends the body, and writes its head. */
@@ -80,6 +79,16 @@ static void make_produce(struct slot *slot, uint64_t number)
 	at = put_field(at, 1, size);
 	memset(at, 'x', size);
 	end_body(slot, at + size);
+}
+
+/* The same with a new id. */
+static void make_once(struct slot *slot, uint64_t number)
+{
+	if (slot->size == 0) {
+		make_produce(slot, number);
+		end_body(slot, put_field(slot->body + slot->size, 27, ID_SIZE) + ID_SIZE);
+	}
+	run_make_id((char *)slot->body + slot->size - ID_SIZE);
 }
 
 /* A ConsumeRequest of an offset. */
@@ -350,6 +359,7 @@ static enum after closed_calls(struct link *link)
 	}
 
 static const struct call_kind produce_kind = {.path = "/log.v1.Log/Produce", .make = make_produce};
+static const struct call_kind once_kind = {.path = "/log.v1.Log/ProduceOnce", .make = make_once};
 static const struct call_kind read_kind = {.path = "/log.v1.Log/Consume", .make = make_consume};
 static const struct call_kind etcd_kind = {.path = "/etcdserverpb.KV/Put", .make = make_etcd};
 static const struct call_kind etcd_get_kind = {.path = "/etcdserverpb.KV/Range", .make = make_etcd, .gets = true};
@@ -360,6 +370,8 @@ static const struct call_kind stream_kind = {
 static const struct call_kind consume_kind = {.path = "/log.v1.Log/ConsumeStream", .make = make_consume, .gives = true};
 
 const struct protocol calls_produce = PROTOCOL(produce_kind, false);
+const struct protocol calls_once = PROTOCOL(once_kind, false);
+const struct protocol calls_fill_once = PROTOCOL(once_kind, true);
 const struct protocol calls_read = PROTOCOL(read_kind, false);
 const struct protocol calls_etcd = PROTOCOL(etcd_kind, false);
 const struct protocol calls_etcd_fill = PROTOCOL(etcd_kind, true);

@@ -15,6 +15,7 @@
 struct text {
 	char request[REQUEST_SIZE];
 	size_t request_size;
+	char *id; /* its place in the request; NULL: none */
 	char answer[ANSWER_SIZE + 1];
 	size_t answer_size;
 	uint64_t begin_ns;
@@ -48,6 +49,8 @@ static void ask(struct link *link)
 	text->answer_size = 0;
 	text->asked = true;
 	text->begin_ns = times_now_ns();
+	if (text->id != NULL)
+		run_make_id(text->id);
 	channel_write(link->channel, text->request, text->request_size);
 }
 
@@ -85,11 +88,16 @@ static enum after closed(struct link *link)
 static void open_http(struct link *link)
 {
 	struct text *text = open_text(link);
-	char head[256];
-	snprintf(head, sizeof head,
-	         "POST /v1/records HTTP/1.1\r\nHost: %s\r\nContent-Type: application/octet-stream\r\n"
-	         "Content-Length: %zu\r\n\r\n",
-	         link->run->address_text, link->run->record_size);
+	char head[384];
+	int size = snprintf(head, sizeof head,
+	                    "POST /v1/records HTTP/1.1\r\nHost: %.128s\r\nContent-Type: application/octet-stream\r\n"
+	                    "Content-Length: %zu\r\n",
+	                    link->run->address_text, link->run->record_size);
+	if (link->run->protocol->identifies) {
+		size += sprintf(head + size, "Idempotency-Key: %*s\r\n", ID_SIZE, "");
+		text->id = text->request + size - ID_SIZE - strlen("\r\n");
+	}
+	strcpy(head + size, "\r\n");
 	set_request(link, head, "");
 	if (link->ready) {
 		run_ready(link);
@@ -127,6 +135,8 @@ static void bytes_http(struct link *link, const unsigned char *data, size_t size
 }
 
 const struct protocol text_http = {.open = open_http, .start = ask, .bytes = bytes_http, .closed = closed};
+const struct protocol text_http_once = {
+	.identifies = true, .open = open_http, .start = ask, .bytes = bytes_http, .closed = closed};
 
 /* ---- Redis ---- */
 

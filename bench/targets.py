@@ -14,6 +14,7 @@ import compression
 import consumers
 import crowds
 import disk
+import ids
 import key_writes
 import locks
 import loggers
@@ -352,6 +353,7 @@ def rows() -> Iterator[Row]:
                   bind(kafka, PARTITIONS), bind(kafka, 1))
     yield Row("librdkafka", "librdkafka producing into 1,000 partitions; into one", "", "records/s", bind(with_topics),
               bind(by_librdkafka, PARTITIONS), bind(by_librdkafka, 1))
+    yield from ids.rows()
     yield from loggers.rows()
     yield from locks.rows()
     yield from key_writes.rows()

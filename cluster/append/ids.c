@@ -172,7 +172,7 @@ void ids_refuse(struct cluster *cluster, struct batch *batch, int status)
 {
 	for (uint32_t i = 0; i < batch->run_count; i++) {
 		struct part *part = &batch->parts[i];
-		if (part->outcome >= LOG_RUN_VOID)
+		if (part->outcome == LOG_RUN_VOID)
 			continue;
 		const uint64_t known = recall(cluster, &part->receipt);
 		part->outcome = known != LOG_RUN_VOID ? known : LOG_RUN_VOID + (uint64_t)-status;

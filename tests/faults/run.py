@@ -6,9 +6,10 @@ brings up a cluster, lets clients use two logs through all mounts, makes each ki
 everything right, waits until appends succeed at each member again, stops all, and gives the history and the members'
 logs to the checker. Prints what was done, and exits 1 when anything was not as it has to be. Every kind
 of consumer works on a third log (delivery_load.py), and every interface on the keys of a fourth (keys_load.py).
-Loggers write to `buffered` in a fifth (buffered_load.py). Programs with threads use every kind of file
-(threads_load.py). With --kafka, Kafka's producers and a consumer group work, too (kafka_load.py). With --compress,
-compression is on, and segments are so small that most records end up in compressed packs.
+Loggers write to `buffered` in a fifth (buffered_load.py), and writers retry blindly with ids in a sixth (ids_load.py).
+Programs with threads use every kind of file (threads_load.py). With --kafka, Kafka's producers and a consumer group
+work, too (kafka_load.py). With --compress, compression is on, and segments are so small that most records end up in
+compressed packs.
 """
 
 import os
@@ -22,6 +23,7 @@ import check
 import delivery_load
 import freshness
 import harness
+import ids_load
 import kafka_load
 import keys_load
 import nemesis
@@ -56,9 +58,10 @@ class Harness(harness.Harness):
         self.delivery = delivery_load.Load(self)
         self.keys = keys_load.Load(self)
         self.buffered = buffered_load.Load(self)
+        self.ids = ids_load.Load(self)
         self.threads = threads_load.Load(self)
         self.kafka = kafka_load.Load(self) if options.kafka else None
-        self.results = ["history", "stores", "lives", "quiet", "delivery", "keys", "buffered",
+        self.results = ["history", "stores", "lives", "quiet", "delivery", "keys", "buffered", "ids",
                         *(["kafka"] if self.kafka else [])]
 
     def chosen(self, kinds):
@@ -108,6 +111,7 @@ class Harness(harness.Harness):
             self.add_clients(self.machines[i % len(self.machines)], (kind,), "quiet")
         until(lambda: int(self.machines[0].ask("quiet/next") or 0), HEAL_S, "the quiet log has records")
         self.buffered.begin()
+        self.ids.begin()
         self.delivery.begin()
         self.keys.begin()
         self.threads.begin()
@@ -123,6 +127,7 @@ class Harness(harness.Harness):
     def after_fault(self):
         self.keys.follow_members()
         self.buffered.follow_members()
+        self.ids.follow_members()
         # Otherwise the next fault might free a client that is stuck.
         if self.kafka and self.dice.random() < 0.5:
             self.kafka.await_progress()
@@ -160,6 +165,7 @@ class Harness(harness.Harness):
                 place = machine.name if machine else "the network"
                 raise AssertionError(f"client {number} ({kind} on {place}) ended with status {status}")
         self.buffered.converge()
+        self.ids.converge()
         self.delivery.converge()
         if self.kafka:
             self.kafka.converge()
@@ -177,7 +183,7 @@ class Harness(harness.Harness):
         for machine in self.members():
             machine.stop()
         broken = sum(self.judge(log, folder) for log, folder in self.runs.items())
-        broken += self.delivery.judge() + self.keys.judge() + self.buffered.judge()
+        broken += self.delivery.judge() + self.keys.judge() + self.buffered.judge() + self.ids.judge()
         broken += self.kafka.judge() if self.kafka else 0
         return broken + (not self.verify())
 

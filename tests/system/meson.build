@@ -41,6 +41,7 @@ folders = {
     'levels': 240,
     'moved': 120,
     'noticed': 180,
+    'once': 240,
     'own_name': 120,
     'put_back': 120,
     'quorum': 120,

@@ -118,12 +118,13 @@ ROWS = {
         clog=["log list", "queue list", "topic list", "topic show LOG"]),
     "append": Row(
         mount=[("echo", "LOG/append", "x"), ("echo", "LOG/lines", "x"), ("echo", "LOG/buffered", "x"),
-               ("create", "LOG/due/1h", "x")],
+               ("create", "LOG/due/1h", "x"), ("create", "LOG/once/id", "x")],
         http=['POST / {"record":{"value":"eA=="}}', f'POST {L}/records [{{"value":"eA=="}}]', f"POST {L}/lines {{}}"],
         grpc=[("OpenSession", {"key": 7}),
               *(log(method, record=ONE)
-                for method in ("Produce", "ProduceTo", "ProduceAttributed", "ProduceFenced", "ProduceStream"))],
-        kafka=[("produce", "LOG", batch(record(b"x"))), ("new_producer",)], clog=on_log("append")),
+                for method in ("Produce", "ProduceTo", "ProduceAttributed", "ProduceFenced", "ProduceStream")),
+              log("ProduceOnce", record=ONE, id=b"id")],
+        kafka=[("produce", "LOG", batch(record(b"x"))), ("new_producer",)], clog=on_log("append", "append --id id")),
     "read records, and ask for a log's ends or retention alone": Row(
         mount=[*cat("LOG/", "first next retention stream records/1"), ("poll", "LOG/follow"),
                ("ls", "LOG/records"), ("ls", "LOG/parts"), ("cat", "LOG/since/1h")],
@@ -168,16 +169,18 @@ ROWS = {
         mount=cat("status/", "help errors"),
         grpc=[("GetServers", {}), ("Watch", {}), ("SetPace", {})],
         kafka=[("describe_cluster",), ("reassignments",)],
-        clog=["status", "member list", "compression"]),
+        clog=["status", "member list", "compression", "ids"]),
     "read the status and the metrics": Row(
-        mount=[*cat("status/", "health metrics version config term commit level compression"),
+        mount=[*cat("status/", "health metrics version config term commit level compression ids"),
                *cat("cluster/one/", "id address role state match lag version"), ("ls", "leader"), ("ls", "self")],
-        http=["GET /metrics", *get("/v1/", "members status history level compression")]),
-    "raise the level, or switch compression": Row(
-        "raise compression", mount=[("echo", "status/level", "3"), ("echo", "status/compression", "none")],
-        http=["PUT /v1/level 3", "PUT /v1/compression none"],
-        grpc=[("RaiseLevel", {"level": 3}), ("SetCompression", {"codec": "none"})],
-        clog=["cluster raise 3", "compression none"]),
+        http=["GET /metrics", *get("/v1/", "members status history level compression ids")]),
+    "raise the level, switch compression, or set the window of ids": Row(
+        "raise compression ids",
+        mount=[("echo", "status/level", "3"), ("echo", "status/compression", "none"), ("echo", "status/ids", "5m")],
+        http=["PUT /v1/level 3", "PUT /v1/compression none", "PUT /v1/ids 5m"],
+        grpc=[("RaiseLevel", {"level": 3}), ("SetCompression", {"codec": "none"}),
+              ("SetIdWindow", {"window_ms": 300_000})],
+        clog=["cluster raise 3", "compression none", "ids 5m"]),
     # The only member refuses these, but only to a caller who has the right.
     "change the members or the leader": Row(
         "set_role transfer remove_member",

@@ -56,7 +56,8 @@ class FirstUse(member.MemberTest):
                          [b"acl", b"append", b"cluster", b"leader", b"log", b"records", b"self", b"status"])
         self.assertEqual(self.shell("ls mnt/log").split(),
                          sorted(b"append append_time buffered compact due expire_keys first help keys lines locks next "
-                                b"readers records retention since stream whole_parts".split() + [b"parts"] * LISTS_PARTS))
+                                b"once readers records retention since stream whole_parts".split() +
+                                [b"parts"] * LISTS_PARTS))
         self.assertEqual(self.shell("readlink mnt/append mnt/records"), b"log/append\nlog/records\n")
         listing = self.shell("ls -l mnt mnt/log mnt/cluster/one mnt/status mnt/records").decode()
         self.assertNotIn("?", listing)

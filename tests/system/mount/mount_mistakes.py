@@ -59,6 +59,10 @@ MISTAKES = [
     ("dd if=/dev/zero of=orders/append bs=1M count=1", "orders/append: record too large .*smaller", ""),
     ("cat orders/since/lunch", "orders/since/lunch: .*expected", "cat orders/since/1h"),
     ("cat orders/due/10m", "orders/due/10m: files in due/ can only be written", ""),
+    ("cat orders/once/a", "orders/once/a: files in once/ can only be written", ""),
+    ("{ echo a; echo b; } > orders/once/a", "orders/once.*: a record must come in a single write.*cp",
+     "printf 'a\\nb\\n' > ../order; cp ../order orders/once/b"),
+    ("mkdir orders/once/a", "orders/once/a: once/ cannot have folders", ""),
     ("mkdir cfg/keys/db", "cfg/keys/db: keys/ cannot have folders; .*db%2Fhost", "echo x > cfg/keys/db%2Fhost"),
     ("cat cfg/keys/color", "cfg/keys/color: no such key; list keys/", ""),
     ("echo x > cfg/keys/colour@none", "cfg/keys/colour: the key exists.*user.clog.offset",
@@ -104,7 +108,7 @@ class AtAMember(Mounts):
         self.inside(SHOP + """; ls -lR > /dev/null; test ! -e .git; cp -p orders/records/1 cfg/keys/a
                     mv cfg/keys/a cfg/keys/b; sed -i s/1/2/ cfg/keys/b; flock cfg/keys/lock rm cfg/keys/b
                     echo x > cfg/keys/c@none; echo x > orders/due/1h; cp orders/records/1 plain/keys/job
-                    { cat && echo ok >&0; } <> orders/readers/r/take""")
+                    cp orders/records/1 orders/once/a; { cat && echo ok >&0; } <> orders/readers/r/take""")
         self.assertEqual(self.errors(), [])
 
     def test_a_name_that_has_appeared_is_not_reported_as_missing(self):

@@ -35,6 +35,7 @@ WORDS = [*NUMBERS, "ok", "fail", "retry 1h", "release", "working", "all", "yes",
 KEYS = ["a", "b", "c.tmp", "a@none", "a@1", ".a.swp"]
 OF_LOG = ["append", "lines", "stream", "follow", "first", "next", "retention", "compact", "expire_keys", "whole_parts",
           "locks", "help", "parts", "records", "keys", "readers", "readers/r", "due/1h", "due/9999-12-31", "due/0s",
+          "once/a",
           *(f"{folder}/{number}" for folder in ("records", "since") for number in NUMBERS), f"parts/{0:020}.log",
           *(f"readers/r/{name}" for name in ("take", "take", "pending", "follow", "offset", "delivery", "skip", "wake",
                                              "waiting", "failing", "holders", "keep", "paused", "lag"))]

@@ -1,0 +1,89 @@
+"""Appends with ids: their rate, and what three million in the window cost the leader and an election."""
+
+import functools
+import time
+from typing import Any, Iterator
+
+from appends import RECORD_SIZE
+from members import anonymous_mb, next_offset, program, say, shell, until
+from rpc import CALLS_MAX, load_by
+from sites import Row, Site
+from waiting import is_well, leads
+
+IDS = 3_000_000
+MEMORY_MB, RESUME_S = 150, 3  # the targets
+FILL_CONNECTIONS, FILL_S = 4, 1800
+FIRST_ID = "first"
+
+
+def with_doors(site: Site) -> None:
+    """The setup for rates."""
+    site.start(doors=True)
+
+
+def records_s(kind: str, count: int, suffix: str, site: Site) -> float:
+    """With so many in flight."""
+    return float(load_by(kind, site.members[0], count, site.seconds, suffix).rate())
+
+
+def append_first(member: Any) -> bytes:
+    """Appends the record with the oldest id, and gives the answer."""
+    with open(member.path("log", "once", FIRST_ID), "w+b", buffering=0) as file:
+        file.write(b"x\n")
+        return file.read()
+
+
+def filled(site: Site) -> None:
+    """The window is long enough for any machine. `alone` leads a cluster that has only one id."""
+    site.alone = site.start(doors=True)
+    append_first(site.alone)
+    leader = site.start(doors=True)
+    shell(f"echo 1h > {leader.path('status', 'ids')}")
+    append_first(leader)
+    say(program("rpc"), "fill-once", leader.grpc, leader.client, RECORD_SIZE, CALLS_MAX, FILL_CONNECTIONS,
+        site.scaled(IDS), seconds=FILL_S)
+    if next_offset(leader) < site.scaled(IDS):
+        raise ValueError("some ids were not new")
+
+
+def leader_mb(site: Site) -> float:
+    """Beyond what a leader with one id needs."""
+    return float(anonymous_mb(site.members[0]) - anonymous_mb(site.alone))
+
+
+def resume_s(site: Site) -> float:
+    """From the request to transfer the leadership to a member that has just started, until it knows a repeat."""
+    old, new = site.members[:2]
+    new.stop()
+    new.launch()
+    until(lambda: all(map(is_well, site.members)), 120, f"{new.name} is back")
+    begin = time.monotonic()
+    shell(f"echo leader > {old.path('cluster', new.name, 'role')}")
+    until(lambda: leads(new), 60, f"{new.name} leads")
+    answer = append_first(new)
+    took = time.monotonic() - begin
+    site.members[:2] = new, old
+    if answer != b"0 repeated\n":
+        raise ValueError(f"the repeat got {answer!r}")
+    return took
+
+
+def new_leader_mb(site: Site) -> float:
+    """The same as leader_mb, for a leader that has read the ids from its disk."""
+    resume_s(site)
+    return leader_mb(site)
+
+
+def rows() -> Iterator[Row]:
+    """Those that change the leader come last."""
+    bind = functools.partial
+    for kind, what in ("grpc", "gRPC"), ("http", "HTTP POST"):
+        for count in 1, 64:
+            yield Row(f"ids-{kind}-{count}", f"{what} with ids, {count} in flight; without", "≥ 0.85", "records/s",
+                      with_doors, bind(records_s, kind, count, "-once"), bind(records_s, kind, count, ""))
+    for key, what, measure, limit, unit in (
+            ("memory", "the leader's additional memory", leader_mb, MEMORY_MB, "MB"),
+            ("reload", "a new leader's additional memory", new_leader_mb, MEMORY_MB, "MB"),
+            ("resume", "from an election to the next append with an id", resume_s, RESUME_S, "s")):
+        yield Row(f"ids-3m-{key}", f"{what}, with {IDS:,} ids in the window; {limit} {unit}", "≤ 1", unit, filled,
+                  measure, bind(lambda value, _site: value, limit), has_records=False)
