@@ -4,7 +4,7 @@ import functools
 import time
 from typing import Any, Iterator
 
-from appends import RECORD_SIZE
+from appends import RECORD_SIZE, Load
 from members import anonymous_mb, next_offset, program, say, shell, until
 from rpc import CALLS_MAX, load_by
 from sites import Row, Site
@@ -26,6 +26,14 @@ def records_s(kind: str, count: int, suffix: str, site: Site) -> float:
     return float(load_by(kind, site.members[0], count, site.seconds, suffix).rate())
 
 
+def by_mount(name: str, count: int, site: Site) -> float:
+    """Each record has its own open(2), as in a script."""
+    load = Load()
+    load.turn("--reopen", site.path(name.replace("RUN", str(time.monotonic_ns()))), RECORD_SIZE, count,
+              seconds=site.seconds)
+    return float(load.rate())
+
+
 def append_first(member: Any) -> bytes:
     """Appends the record with the oldest id, and gives the answer."""
     with open(member.path("log", "once", FIRST_ID), "w+b", buffering=0) as file:
@@ -33,21 +41,26 @@ def append_first(member: Any) -> bytes:
         return file.read()
 
 
-def filled(site: Site) -> None:
-    """The window is long enough for any machine. `alone` leads a cluster that has only one id."""
-    site.alone = site.start(doors=True)
-    append_first(site.alone)
+def fill(site: Site, kind: str) -> Any:
+    """Starts a cluster with a window that is long enough for any machine, fills it, and gives its leader."""
     leader = site.start(doors=True)
     shell(f"echo 1h > {leader.path('status', 'ids')}")
     append_first(leader)
-    say(program("rpc"), "fill-once", leader.grpc, leader.client, RECORD_SIZE, CALLS_MAX, FILL_CONNECTIONS,
-        site.scaled(IDS), seconds=FILL_S)
+    say(program("rpc"), kind, leader.grpc, leader.client, RECORD_SIZE, CALLS_MAX, FILL_CONNECTIONS, site.scaled(IDS),
+        seconds=FILL_S)
     if next_offset(leader) < site.scaled(IDS):
         raise ValueError("some ids were not new")
+    return leader
+
+
+def filled(site: Site) -> None:
+    """`alone` leads a cluster that has as many records, but only one id."""
+    site.alone = fill(site, "fill-plain")
+    fill(site, "fill-once")
 
 
 def leader_mb(site: Site) -> float:
-    """Beyond what a leader with one id needs."""
+    """Beyond what a leader needs for the same records without ids."""
     return float(anonymous_mb(site.members[0]) - anonymous_mb(site.alone))
 
 
@@ -81,6 +94,9 @@ def rows() -> Iterator[Row]:
         for count in 1, 64:
             yield Row(f"ids-{kind}-{count}", f"{what} with ids, {count} in flight; without", "≥ 0.85", "records/s",
                       with_doors, bind(records_s, kind, count, "-once"), bind(records_s, kind, count, ""))
+    for count in 1, 64:
+        yield Row(f"ids-mount-{count}", f"`once/ID`, {count} in flight; `append`, opened for each record", "≥ 0.85",
+                  "records/s", with_doors, bind(by_mount, "once/RUN-#", count), bind(by_mount, "append", count))
     for key, what, measure, limit, unit in (
             ("memory", "the leader's additional memory", leader_mb, MEMORY_MB, "MB"),
             ("reload", "a new leader's additional memory", new_leader_mb, MEMORY_MB, "MB"),

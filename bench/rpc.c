@@ -5,7 +5,8 @@
  *       read       gRPC: Consume              post      HTTP: POST /v1/records, one after the other on each connection
  *       etcd       etcd's Put                 redis     XADD and WAIT 1, as post
  *       nats       into the JetStream stream of the subject "bench"
- *       produce-once, post-once    with a new id for each      fill-once    with a number of calls in place of SECONDS
+ *       produce-once, post-once    with a new id for each
+ *       fill-once, fill-plain      as produce-once and produce, with a number of calls in place of SECONDS
  *     OUTSTANDING are under way on each connection. Prints a line when all connections are open, and, of what comes then,
  *     what bench/times.h says. SIGINT ends it early.
  *   bench_rpc KIND HOST:PORT TLS SIZE OUTSTANDING CONNECTIONS KEYS SECONDS    the same, in a cycle over so many keys
@@ -224,6 +225,7 @@ static void set_kind(struct run *run, const char *kind, int count)
 		{"produce-once", &calls_once, 4, false},
 		{"fill-once", &calls_fill_once, 4, false},
 		{"post-once", &text_http_once, 4, false},
+		{"fill-plain", &calls_fill_plain, 4, false},
 	};
 	for (size_t i = 0; i < sizeof kinds / sizeof kinds[0]; i++) {
 		if (strcmp(kinds[i].kind, kind) != 0 || kinds[i].count != count)

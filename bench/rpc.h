@@ -70,7 +70,7 @@ struct run {
 
 extern const struct protocol calls_produce, calls_stream, calls_consume, calls_read, calls_etcd;
 extern const struct protocol calls_put, calls_fill, calls_get, calls_etcd_fill, calls_etcd_get;
-extern const struct protocol calls_once, calls_fill_once, text_http_once;
+extern const struct protocol calls_once, calls_fill_once, calls_fill_plain, text_http_once;
 extern const struct protocol kafka_producer, kafka_consumer;
 extern const struct protocol text_http, text_redis, text_nats, text_refused;
 

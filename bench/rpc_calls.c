@@ -370,6 +370,7 @@ static const struct call_kind stream_kind = {
 static const struct call_kind consume_kind = {.path = "/log.v1.Log/ConsumeStream", .make = make_consume, .gives = true};
 
 const struct protocol calls_produce = PROTOCOL(produce_kind, false);
+const struct protocol calls_fill_plain = PROTOCOL(produce_kind, true);
 const struct protocol calls_once = PROTOCOL(once_kind, false);
 const struct protocol calls_fill_once = PROTOCOL(once_kind, true);
 const struct protocol calls_read = PROTOCOL(read_kind, false);

@@ -6,9 +6,9 @@ _clog_words() {
   local words
   case $1/$2 in
     # begin words: made by docs/commands.py
-    /) words='append read tail key mount bench log trim retain reader queue topic group status member transfer compression cluster token acl cert backup restore verify recover help version --server --tls --token-file --log --quiet --version' ;;
-    help/) words='append read tail key mount bench log trim retain reader queue topic group status member transfer compression cluster token acl cert backup restore verify recover help version options' ;;
-    append/*) words='--lines --split --end-lines --wait --null --key --header --time --due --at --json --server --tls --token-file --quiet' ;;
+    /) words='append read tail key mount bench log trim retain reader queue topic group status member transfer compression ids cluster token acl cert backup restore verify recover help version --server --tls --token-file --log --quiet --version' ;;
+    help/) words='append read tail key mount bench log trim retain reader queue topic group status member transfer compression ids cluster token acl cert backup restore verify recover help version options' ;;
+    append/*) words='--lines --split --end-lines --wait --null --key --header --time --due --id --at --json --server --tls --token-file --quiet' ;;
     read/*) words='--since --until --kept -n -f --follow --offsets --json --text --reader --exec --jobs --attempts --dead-letter --server --tls --token-file --quiet' ;;
     tail/*) words='-n --records --from -f --follow --offsets --json --text --server --tls --token-file --quiet' ;;
     key/) words='get list locks put remove rename unlock lock --server --tls --token-file' ;;
@@ -33,6 +33,7 @@ _clog_words() {
     member/*) words='--json --mount voter standby spare --server --tls --token-file --quiet' ;;
     transfer/*) words='--mount --server --tls --token-file --quiet' ;;
     compression/*) words='zstd none --server --tls --token-file --quiet' ;;
+    ids/*) words='on off --server --tls --token-file --quiet' ;;
     cluster/) words='init raise' ;;
     cluster/raise) words='--server --tls --token-file' ;;
     cluster/*) words='--cluster --portable --kafka --no-dashboard --level' ;;
@@ -108,9 +109,9 @@ _clog() {
       --server=* | --tls=* | --token-file=* | --log=* | --mount=*) _clog_keep "${typed[i]%%=*}" "${typed[i]#*=}" ;;
       --allow-other | --guard | --read-only | --wait | --inotify | --stale-keys | --compact | --expire-keys | --whole-parts | --append-time | --keep)
         [[ ${typed[i + 1]} != @(yes|no) ]] || ((i++)) ;;
-      --key | --header | --time | --due | --at | --since | --until | -n | --reader | --exec | --jobs | \
-      --attempts | --dead-letter | --records | --from | --if-version | --pid | -w | --timeout | -E | \
-      --conflict-exit-code | --once | --owner | --mode | --fsname | --append-timeout | --long-lines | \
+      --key | --header | --time | --due | --id | --at | --since | --until | -n | --reader | --exec | \
+      --jobs | --attempts | --dead-letter | --records | --from | --if-version | --pid | -w | --timeout | \
+      -E | --conflict-exit-code | --once | --owner | --mode | --fsname | --append-timeout | --long-lines | \
       --seconds | --size | --outstanding | --connections | --rate | --bytes | --age | --cap | --in-flight \
       | --retry | --delay | --partitions | --cluster | --level | --grant | --ttl | --out | --host | --days \
       | --name) ((i++)) ;;

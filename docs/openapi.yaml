@@ -56,6 +56,7 @@ paths:
       summary: Appends one record, or many as one batch.
       parameters:
         - {name: Clog-Expected-Offset, in: header, schema: {$ref: "#/components/schemas/Number"}}
+        - {$ref: "#/components/parameters/IdempotencyKey"}
         - {name: Clog-Key, in: header, schema: {$ref: "#/components/schemas/ClogKey"}}
         - {name: Clog-Headers, in: header, schema: {$ref: "#/components/schemas/ClogHeaders"}}
         - {name: Clog-Producer-Time, in: header, schema: {$ref: "#/components/schemas/ClogProducerTime"}}
@@ -72,6 +73,8 @@ paths:
           description: The records are committed, starting at this offset.
           headers:
             Clog-Warning: {required: false, schema: {type: string}, description: "The input was accepted but may not mean what you intended."}
+            Clog-Id-Window: {required: false, schema: {$ref: "#/components/schemas/Number"}, description: "For how many seconds the Idempotency-Key protects the append. Without this header, it does not."}
+            Clog-Repeated: {required: false, schema: {type: string, enum: ["true"]}, description: An earlier request with the same Idempotency-Key has appended the records.}
             Location: {schema: {type: string}}
             Clog-Offset: {schema: {$ref: "#/components/schemas/Number"}}
           content: {application/json: {schema: {$ref: "#/components/schemas/Appended"}}}
@@ -89,6 +92,7 @@ paths:
       parameters:
         - {name: Content-Encoding, in: header, schema: {type: string, enum: [gzip, identity]}}
         - {name: Clog-Expected-Offset, in: header, schema: {$ref: "#/components/schemas/Number"}}
+        - {$ref: "#/components/parameters/IdempotencyKey"}
         - {name: Clog-Key, in: header, schema: {$ref: "#/components/schemas/ClogKey"}}
         - {name: Clog-Headers, in: header, schema: {$ref: "#/components/schemas/ClogHeaders"}}
         - {name: Clog-Producer-Time, in: header, schema: {$ref: "#/components/schemas/ClogProducerTime"}}
@@ -184,6 +188,18 @@ paths:
       requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/Compression"}}}}
       responses:
         "200": {description: The new setting., content: {application/json: {schema: {$ref: "#/components/schemas/Compression"}}}}
+        default: {$ref: "#/components/responses/Error"}
+  /v1/ids:
+    get:
+      summary: For how long an Idempotency-Key prevents duplicates.
+      responses:
+        "200": {description: The window., headers: {Clog-Unconfirmed: {$ref: "#/components/headers/Unconfirmed"}}, content: {application/json: {schema: {$ref: "#/components/schemas/IdWindow"}}}}
+        default: {$ref: "#/components/responses/Error"}
+    put:
+      summary: Sets that window, or turns ids on or off. Turning them on fails with 409 if a member is too old or unreachable.
+      requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/IdWindow"}}}}
+      responses:
+        "200": {description: The new window., content: {application/json: {schema: {$ref: "#/components/schemas/IdWindow"}}}}
         default: {$ref: "#/components/responses/Error"}
   /v1/retention:
     get: &retention
@@ -970,6 +986,7 @@ components:
     Topic: {name: topic, in: path, required: true, schema: {type: string, maxLength: 255}}
     FirstRow: {name: from, in: query, schema: {$ref: "#/components/schemas/Number"}, description: "The index of the first topic, log, group or offset to return."}
     Rows: {name: limit, in: query, schema: {$ref: "#/components/schemas/Number"}, description: "The maximum number of topics, logs, groups or offsets to return."}
+    IdempotencyKey: {name: Idempotency-Key, in: header, schema: {type: string, minLength: 1}, description: "An id of up to 255 bytes. Within the cluster's window, a repeat of the request gets the first offset and appends nothing. See docs/reference/ids.md."}
     Force: {name: force, in: query, schema: {type: boolean}, description: Confirms that the topic's records are to be deleted.}
     Stale: {name: stale, in: query, schema: {type: boolean}, description: "The member answers from its own state, without asking the leader."}
     LogId: {name: id, in: query, schema: {$ref: "#/components/schemas/Number"}, description: The request fails with 410 unless the log has this id.}
@@ -1164,6 +1181,7 @@ components:
       minimum: 0
       description: The size in bytes at which the log refuses appends. A response omits this field if the log has no cap. In a request, omit it to keep the cap, or send 0 to remove the cap.
     Compression: {type: string, enum: [zstd, none]}
+    IdWindow: {type: string, example: 5m, description: "A duration from 5m to 1d, or off. A request can also say on."}
     Retained:
       type: object
       required: [bytes, seconds]

@@ -145,7 +145,7 @@ def make(dice, mount, log, name):
         flags = os.O_WRONLY if way == "write" else os.O_RDWR if writes else os.O_RDONLY
         if kind == "CLAIM":
             flags |= os.O_CREAT | os.O_EXCL
-        elif kind == "DUE_FILE":
+        elif kind in ("DUE_FILE", "ONCE_FILE"):
             flags |= os.O_CREAT
         elif writes and kind.endswith("_KEY"):
             flags |= os.O_CREAT | os.O_TRUNC

@@ -79,6 +79,21 @@ class Ids(UpgradeTest):
         self.assertEqual(self.post(2), (0, "300", False))
         self.assertEqual(self.next(), 2)
 
+    def test_going_back_with_ids_on_leaves_a_log_that_can_be_removed(self):
+        self.upgrade_and_turn_on()
+        self.post(1)
+        with open(self.member.path("log/once/b"), "wb", buffering=0) as once:
+            for member in self.members:
+                self.hand_over(member, OLD)
+            self.assertRaises(OSError, once.write, b"y\n")
+        hidden, _ = self.logs(self.member)
+        self.assertRegex(hidden, r"^clog\.ids\.[0-9a-f]{16}$")
+        self.clog("log", "remove", hidden, "--force", version=OLD)
+        self.assertEqual((self.logs(self.member), self.next()), (["log"], 1))
+        for member in self.members:
+            self.hand_over(member, NEW)
+        self.assertEqual([self.post(1), self.post(2)], [(1, "300", False)] * 2)
+
 
 if __name__ == "__main__":
     versions.main("0.6.0")

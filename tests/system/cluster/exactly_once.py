@@ -1,5 +1,5 @@
-"""The steps of docs/guide/writing.md for an append that timed out leave one record: by the page's own script for the
-mount, and by the same steps with clog and over HTTP."""
+"""The ways of docs/guide/writing.md to repeat an append that timed out leave one record: the page's own script with
+an id, and its steps for a conditional append in the mount, with clog and over HTTP."""
 
 import os
 import re
@@ -18,8 +18,20 @@ LARGE = 20000  # bytes of a packet that does not get through
 RECORD = "order 17 " + "x" * 3 * LARGE
 LOCAL = re.compile(r"127\.0\.0\.1:(8400|8080)")
 # Each script takes the record as its last word.
-SHOWN, = [block for place, block in blocks("docs/guide/writing.md") if place == "member" and "conv=excl" in block]
-BY_MOUNT = SHOWN.rpartition("\n")[0] + "\nappend_once mnt/log"
+SHOWN, = [block for place, block in blocks("docs/guide/writing.md") if place == "member" and "append_once()" in block]
+BY_ID = SHOWN.rpartition("\n")[0] + "\nappend_once mnt/log"
+BY_MOUNT = """
+append_once() {
+  local n found
+  n=$(cat mnt/log/next) || return
+  until echo "$1" | dd of="mnt/log/records/$n" conv=excl bs=1M iflag=fullblock status=none; do
+    found=$(cat "mnt/log/records/$n") || { sleep 1; continue; }
+    [ "$found" != "$1" ] || break
+    n=$(cat mnt/log/next) || return
+  done
+  echo "$n"
+}
+append_once"""
 BY_CLOG = """
 next() { clog status | awk '$1 == "next" { print $2; found = 1 } END { exit !found }'; }
 append_once() {
@@ -99,7 +111,7 @@ class ExactlyOnce(cluster.ClusterTest):
     def finish_recipe(self, child, other=()):
         """The network is whole again: the record gets there, once, beside those of others."""
         self.run_program(["nft", "delete", "table", "ip", "cut"])
-        offset = int(child.communicate(timeout=60)[0])
+        offset = int(child.communicate(timeout=60)[0].split()[0])
         self.assertEqual(child.returncode, 0)
         self.wait_for_equal_logs()
         for member in self.members:
@@ -107,12 +119,18 @@ class ExactlyOnce(cluster.ClusterTest):
             self.assertEqual(sorted(lines), sorted([RECORD, *other]))
             self.assertEqual(lines[offset], RECORD)
 
-    def test_a_shell_at_a_follower_whose_record_got_there(self):
+    def run_at_a_follower(self, script):
         follower = next(member for member in self.members if member is not self.leading())
         self.cut(follower)
-        child = self.begin_recipe(follower, BY_MOUNT, b"Connection timed out")
+        child = self.begin_recipe(follower, script, b"Connection timed out")
         self.assertEqual(read(self.leading().path("records/0")).decode(), RECORD + "\n")
         self.finish_recipe(child)
+
+    def test_a_shell_at_a_follower_whose_record_got_there(self):
+        self.run_at_a_follower(BY_MOUNT)
+
+    def test_the_same_with_an_id(self):
+        self.run_at_a_follower(BY_ID)
 
     def test_a_program_over_http_whose_offset_another_writer_took(self):
         leader = self.leading()

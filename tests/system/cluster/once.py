@@ -152,11 +152,11 @@ class Alone(OnceTest):
         answer = self.post("records", f"[{','.join(lines)}]", kind="application/json", Idempotency_Key="n")
         self.assertEqual((answer.json, self.produce(id=b"n", values=values).repeated), ({"offset": 0, "count": 3}, 1))
         self.assertEqual(self.produce(id=b"n", values=[b"a\na\n", b"b\n"]).offset, 3)
-        largest = (b"x" * 31 + b"\n") * 65_536
+        largest = (b"x" * 28 + b"\n") * 65_536
         self.assertEqual([self.append("--id", "n", "--lines", feed=largest) for _ in "12"], [b"5 65536\n"] * 2)
-        for feed in b"x" + largest, b"\n" * 65_537:
+        for feed in (b"x" * 31 + b"\n") * 65_536, (b"x" * 99 + b"\n") * 21_000, b"\n" * 65_537:
             self.append("--id", "n", "--lines", feed=feed, status=1)
-            self.assertIn("nothing was appended", self.complaint)
+            self.assertIn("nothing was appended: the input is too large for one id", self.complaint)
         self.assertEqual(read(self.member.path("cfg/next")), b"65541\n")
 
     def test_attributes_count_as_content(self):
@@ -317,6 +317,7 @@ class Principals(ServedTest):
 
     def test_a_token_needs_only_produce_and_its_name_owns_the_id(self):
         def append(token):
+            pathlib.Path(self.folder("token")).touch(0o600)
             pathlib.Path(self.folder("token")).write_text(token, encoding="ascii")
             return int(self.run_program([clog(), "--server", self.served(1), "--tls", self.folder("bare"),
                                          "--token-file", self.folder("token"), "append", "--id", "a"], b"x",
