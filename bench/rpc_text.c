@@ -88,16 +88,14 @@ static enum after closed(struct link *link)
 static void open_http(struct link *link)
 {
 	struct text *text = open_text(link);
+	const bool identifies = link->run->protocol->identifies;
 	char head[384];
-	int size = snprintf(head, sizeof head,
-	                    "POST /v1/records HTTP/1.1\r\nHost: %.128s\r\nContent-Type: application/octet-stream\r\n"
-	                    "Content-Length: %zu\r\n",
-	                    link->run->address_text, link->run->record_size);
-	if (link->run->protocol->identifies) {
-		size += sprintf(head + size, "Idempotency-Key: %*s\r\n", ID_SIZE, "");
-		text->id = text->request + size - ID_SIZE - strlen("\r\n");
-	}
-	strcpy(head + size, "\r\n");
+	snprintf(head, sizeof head,
+	         "POST /v1/records HTTP/1.1\r\nHost: %s\r\nContent-Type: application/octet-stream\r\n"
+	         "Content-Length: %zu%s%*s\r\n\r\n",
+	         link->run->address_text, link->run->record_size, identifies ? "\r\nIdempotency-Key: " : "",
+	         identifies ? (int)ID_SIZE : 0, "");
+	text->id = identifies ? text->request + strlen(head) - strlen("\r\n\r\n") - ID_SIZE : NULL;
 	set_request(link, head, "");
 	if (link->ready) {
 		run_ready(link);

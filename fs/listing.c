@@ -19,7 +19,8 @@
 
 #define LOGS_NUMBER ((unsigned)NODE_EXTENDED)
 #define LEVEL_FROM_THE_START 5U /* the first that clusters start at, */
-#define ENTRIES_AT_THE_START 3U /* which takes so many entries */
+#define ENTRIES_AT_THE_START                                                                                           \
+	4U /* which takes so many entries, with the setting for ids or the first leader's barrier */
 
 /* An answer being filled. */
 struct listing {

@@ -88,7 +88,7 @@ static const struct service_error errors[] = {
          "if they are on, upgrade the leader; without an id, a retry may store the records twice"},
 	{CODE(ETOOMANYREFS), 503, 8, SERVICE_IDS_FULL,
          "try again later, send more records with each id, or shorten the window with 'clog ids'"},
-	{CODE(EREMOTEIO), 503, 14, "the leader's list of recent append ids is corrupt",
+	{CODE(EREMOTEIO), 503, 15, "the leader's list of recent append ids is corrupt",
          "try again later; ids work again when the list is repaired, or at the latest after one window"},
 	{CODE(ECANCELED), 0, 0, "an administrator broke the lock", NULL},
 	{CODE(ENOLCK), 0, 9, "the write was rejected because the client no longer holds the lock", NULL},

@@ -2,6 +2,7 @@
 
 #include "base/auth/auth.h"
 #include "base/error/error.h"
+#include "base/hash/hash.h"
 #include "base/observe/observe.h"
 
 #include <errno.h>
@@ -12,17 +13,23 @@
 /* Whoever uses tokens that live shorter has them renewed by a program, and needs no warning. */
 #define WARNED_S ((uint64_t)30 * 24 * 3600)
 
-/* Tells what is in force now. */
-static void tell(const struct auth_setting *settings, size_t count, uint64_t entry)
+/* Tells what is in force now, unless only the window of append ids has changed. */
+static void tell(struct access *access, const struct auth_setting *settings, size_t count, uint64_t entry)
 {
-	uint64_t tokens = 0;
+	uint64_t tokens = 0, ids_hash = 0, others_hash = 0;
 	bool list = false;
 	for (size_t i = 0; i < count; i++) {
-		list = list || strcmp(settings[i].key, AUTH_ACL_KEY) == 0;
-		tokens += strncmp(settings[i].key, AUTH_TOKEN_KEY, strlen(AUTH_TOKEN_KEY)) == 0;
+		const char *const key = settings[i].key;
+		uint64_t *const hash = strcmp(key, SERVICE_IDS_KEY) == 0 ? &ids_hash : &others_hash;
+		*hash = hash_name(hash_name(*hash, key, strlen(key)), settings[i].value, settings[i].size);
+		list = list || strcmp(key, AUTH_ACL_KEY) == 0;
+		tokens += strncmp(key, AUTH_TOKEN_KEY, strlen(AUTH_TOKEN_KEY)) == 0;
 	}
-	observe_event(OBSERVE_INFO, "access_changed", OBSERVE_TEXT("list", list ? "yes" : "no"),
-	              OBSERVE_NUMBER("tokens", tokens), OBSERVE_NUMBER("entry", entry));
+	if (ids_hash == access->ids_hash || others_hash != access->others_hash)
+		observe_event(OBSERVE_INFO, "access_changed", OBSERVE_TEXT("list", list ? "yes" : "no"),
+		              OBSERVE_NUMBER("tokens", tokens), OBSERVE_NUMBER("entry", entry));
+	access->ids_hash = ids_hash;
+	access->others_hash = others_hash;
 }
 
 static size_t take_settings(const struct access *access, struct auth_setting taken[SERVICE_SETTINGS_MAX])
@@ -64,7 +71,7 @@ static void load(struct access *access, uint64_t entry)
 	if (status == -ENOMEM)
 		return;
 	if (entry != 0)
-		tell(taken, count, entry);
+		tell(access, taken, count, entry);
 	access->known = true;
 	access->entry = entry;
 	look_at_tokens(access);

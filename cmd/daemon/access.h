@@ -22,6 +22,7 @@ struct access {
 	bool queues_are_open; /* to all local users, at the last look */
 	uint64_t entry;      /* as of this one */
 	uint64_t until_s;    /* when the next token ends that was made for long; 0: none will */
+	uint64_t ids_hash, others_hash; /* of the settings that were last told of; 0: there were none */
 };
 
 /* Takes the rules from the service, and from then on each time that they change, and tells of it in events. Keys for JSON Web

@@ -41,7 +41,7 @@ static void every_folder_shows_what_is_in_it(void **state)
 	assert_listed(m, "log/records", ". .. 0 1 2 3 4 5 6 7 8 9 10 ");
 	assert_listed(m, "cluster", ". .. one ");
 	assert_listed(m, "cluster/one", ". .. id address role state match lag version ");
-	assert_listed(m, "status", ". .. health metrics version config term commit level compression errors help ");
+	assert_listed(m, "status", ". .. health metrics version config term commit level compression errors help ids ");
 }
 
 static void the_listing_follows_what_changes(void **state)

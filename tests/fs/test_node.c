@@ -114,7 +114,7 @@ static void each_kind_has_the_operations_that_its_mode_promises(void **state)
 		const struct file_ops *const ops = node_ops(&fs, node_id(kind, 0));
 		const bool changes_names = ops->mkdir != NULL || ops->rmdir != NULL || ops->rename != NULL ||
 		                           ops->create != NULL || ops->unlink != NULL;
-		assert_int_equal(ops->open != NULL, !S_ISLNK(mode) && kind != NODE_CLAIM);
+		assert_int_equal(ops->open != NULL, !S_ISLNK(mode) && kind != NODE_CLAIM && kind != NODE_ONCE_FILE);
 		assert_int_equal(ops->read != NULL, !S_ISLNK(mode));
 		assert_int_equal(ops->write != NULL, S_ISREG(mode) && (mode & 0222) != 0);
 		assert_true(!changes_names || S_ISDIR(mode) || draft_is(kind));

@@ -121,7 +121,7 @@ static void recursive_tools_come_to_an_end(void **state)
 	struct mounted *m = *state;
 	run(m, "sh", "echo needle > append; echo hay > append", 0);
 	run(m, "sh", "test $(grep -rl needle . | sort | tr '\\n' ' ' | wc -w) = 2", 0);
-	run(m, "sh", "test $(find . -type f | wc -l) = 26 && test $(find . -type l | wc -l) = 4", 0);
+	run(m, "sh", "test $(find . -type f | wc -l) = 27 && test $(find . -type l | wc -l) = 4", 0);
 	run(m, "sh", "tar cf - . | tar tf - > /dev/null", 0);
 	run(m, "sh", "ls -lR . > /dev/null && du -a . > /dev/null && test \"$(ls cluster)\" = one", 0);
 }

@@ -54,6 +54,7 @@ static void counters_begin_at_zero_and_add_up(void **state)
 	static const char *const names[] = {
 		[OBSERVE_APPENDED_RECORDS] = "clog_appended_records_total",
 		[OBSERVE_APPENDED_BYTES] = "clog_appended_bytes_total",
+		[OBSERVE_REPEATED_APPENDS] = "clog_repeated_appends_total",
 		[OBSERVE_REFUSED_APPENDS] = "clog_refused_appends_total",
 		[OBSERVE_DEAD_LETTERS] = "clog_dead_letters_total",
 		[OBSERVE_COMPACTIONS] = "clog_compactions_total",

@@ -96,7 +96,7 @@ class Installed(unittest.TestCase):
 
     def test_the_library_shows_what_the_header_declares_and_nothing_else(self):
         symbols = run("nm", "-D", "--defined-only", self.find("libclog.so.0.1.0")).splitlines()
-        shown = {line.split()[2].split("@")[0] for line in symbols} - {f"CLOG_{number}" for number in range(5)}
+        shown = {line.split()[2].split("@")[0] for line in symbols} - {f"CLOG_{number}" for number in range(6)}
         with open(self.find("clog.h"), encoding="utf-8") as header:
             declared = set(re.findall(r"^[a-z][\w \*]*?\b(clog_\w+)\(", header.read(), re.MULTILINE))
         self.assertEqual(shown, declared)

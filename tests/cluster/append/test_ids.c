@@ -217,6 +217,7 @@ static void a_wrong_clock_does_not_shorten_the_window(void **state)
 	found(1);
 	assert_int_equal(MANY(0, IDS, .window_ms = SERVICE_ID_WINDOW_MAX_MS), 0);
 	assert_int_equal(once(0, "a"), 0);
+	assert_int_equal(once(0, "b"), 1); /* tells the next start that the first is committed */
 	several_member(&several, 0)->host.time_ns += 2 * (uint64_t)SERVICE_ID_WINDOW_MAX_MS * NS_PER_MS;
 	harm_restart(0);
 	several_pass(&several, 3 * UINT64_C(3600000));

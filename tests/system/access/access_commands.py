@@ -283,10 +283,10 @@ class Rights(member.MemberTest):
         self.assertEqual([(event["door"], event["principal"]) for event in events], [(door, principal)])
         event, command = events[0], events[0]["command"]
         self.assertIn(command, row.events.split())
-        of_cluster = row is OF_MEMBERS or command in ("set", "raise", "compression")
+        of_cluster = row is OF_MEMBERS or command in ("set", "raise", "compression", "ids")
         self.assertRegex(event["log"], "^log$" if of_cluster else f"^{words['LOG']}(-new|@1)?$")
         fields = {"create_reader": {"key": "new"}, "move_reader": {"offset": "0"}, "remove_reader": {"offset": "1"},
-                  "skip": {"offset": "2"}, "raise": {"to": "3"},
+                  "skip": {"offset": "2"}, "raise": {"to": "3"}, "ids": {"seconds": "300"},
                   "break_locks": {"key": "k", "broken": "1"}}.get(command, {})
         if command.endswith("_reader") or command in ("skip", "wake", "delivery", "redrive"):
             fields = {"key": words.get("r")} | fields
@@ -339,6 +339,7 @@ class Rights(member.MemberTest):
         self.interface = interface
         self.try_rows(RAISING, OLD_RIGHTS)
         self.grant("read", *PAIRS)
+        self.call("SetIdWindow", window_ms=300_000)
         for given in GIVEN:
             self.prepare(given)
         commit = member.read(self.member.path("status/commit"))

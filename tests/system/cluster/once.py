@@ -152,7 +152,7 @@ class Alone(OnceTest):
         answer = self.post("records", f"[{','.join(lines)}]", kind="application/json", Idempotency_Key="n")
         self.assertEqual((answer.json, self.produce(id=b"n", values=values).repeated), ({"offset": 0, "count": 3}, 1))
         self.assertEqual(self.produce(id=b"n", values=[b"a\na\n", b"b\n"]).offset, 3)
-        largest = (b"x" * 28 + b"\n") * 65_536
+        largest = (b"x" * 27 + b"\n") * 65_536
         self.assertEqual([self.append("--id", "n", "--lines", feed=largest) for _ in "12"], [b"5 65536\n"] * 2)
         for feed in (b"x" * 31 + b"\n") * 65_536, (b"x" * 99 + b"\n") * 21_000, b"\n" * 65_537:
             self.append("--id", "n", "--lines", feed=feed, status=1)
@@ -246,6 +246,7 @@ class Alone(OnceTest):
             with self.assertRaises(grpc.RpcError):
                 client.clog.SetIdWindow(clog_pb2.IdWindowRequest(window_ms=window_ms), timeout=60)
         self.assertEqual(shown()[2], "5m")
+        self.assertNotIn("access_changed", self.member.told())
 
     def test_while_ids_are_off_only_http_appends_and_it_warns(self):
         self.by_http("a", b"x")

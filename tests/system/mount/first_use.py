@@ -93,7 +93,7 @@ class FirstUse(member.MemberTest):
     def test_the_status_is_readable(self):
         self.shell("echo data >> mnt/append")
         self.assertEqual(sorted(os.listdir(self.member.path("status"))),
-                         "commit compression config errors health help level metrics term version".split())
+                         "commit compression config errors health help ids level metrics term version".split())
         self.assertGreater(int(self.shell("cat mnt/status/term")), 0)
         self.assertGreater(int(self.shell("cat mnt/status/commit")), 0)
         self.assertRegex(self.shell("cat mnt/status/version").decode(), r"^(clogd? )?\d+\.\d+\.\d+")
