@@ -2,7 +2,6 @@
 #include "cluster/machine/settings.h"
 
 #include "base/parse/parse.h"
-#include "base/search/search.h"
 #include "cluster/machine/control.h"
 
 #include <assert.h>
@@ -61,6 +60,10 @@ static void add(struct settings *settings, size_t count, const char *key, size_t
 	settings->all[settings->count++] = (struct service_setting){
 		.key = at, .value = at + key_size + 1, .size = size};
 	settings->size += key_size + size + SETTINGS_OVERHEAD;
+	uint64_t window_ms;
+	if (strcmp(at, SERVICE_IDS_KEY) == 0 && parse_decimal(value, size, SERVICE_ID_WINDOW_MAX_MS, &window_ms) &&
+	    window_ms >= SERVICE_ID_WINDOW_MS)
+		settings->id_window_ms = (uint32_t)window_ms;
 }
 
 static int compare(const char *key, const struct control *control)
@@ -189,13 +192,7 @@ int settings_decode(const void *data, size_t size, uint32_t count, uint64_t entr
 
 uint32_t settings_id_window_ms(const struct settings *settings)
 {
-	const size_t count = settings != NULL ? settings->count : 0;
-	const size_t i = SEARCH_FIRST(k, 0, count, strcmp(settings->all[k].key, SERVICE_IDS_KEY) >= 0);
-	uint64_t window_ms;
-	if (i == count || strcmp(settings->all[i].key, SERVICE_IDS_KEY) != 0 ||
-	    !parse_decimal(settings->all[i].value, settings->all[i].size, SERVICE_ID_WINDOW_MAX_MS, &window_ms))
-		return 0;
-	return window_ms >= SERVICE_ID_WINDOW_MS ? (uint32_t)window_ms : 0;
+	return settings != NULL ? settings->id_window_ms : 0;
 }
 
 struct control settings_id_window_control(uint64_t window_ms, char text[SETTINGS_NUMBER_SIZE])

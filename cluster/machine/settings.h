@@ -7,6 +7,7 @@
 
 struct settings {
 	unsigned references;
+	uint32_t id_window_ms; /* for settings_id_window_ms, which every turn calls */
 	uint64_t entry; /* that made it */
 	size_t count;
 	size_t size;                  /* bytes that they count for: see SERVICE_SETTINGS_SIZE_MAX */
