@@ -75,8 +75,8 @@ enum service_command_kind {
 	/* Raises the cluster's level if that is lower. -EINVAL: no such level. -EPROTONOSUPPORT as for CREATE_LOG. */
 	SERVICE_RAISE,
 	SERVICE_COMPRESS,     /* turns the cluster's compression on or off. Raises the level; errors as for RAISE */
-	/* Sets the window of append ids (ids.h); 0 turns them off, and forgets them. -EINVAL: out of range. Turning them
-	 * on needs every member, and raises the level, with the errors of RAISE. */
+	/* Sets the window of append ids (ids.h); 0 turns them off, and forgets them. -EINVAL: out of range. Turning
+	 * them on needs every member, and raises the level, with the errors of RAISE. */
 	SERVICE_IDS,
 	SERVICE_NEW_PRODUCER, /* issues an id for struct service_producer. Raises the level; errors as for CREATE_LOG */
 	SERVICE_COMMIT,       /* a consumer group's offsets: creates or moves its readers in many logs (readers.h) */

@@ -4,6 +4,7 @@
 """
 
 import os
+import shutil
 
 import versions  # before the next ones: it puts tests/system on the path
 from http_client import Door
@@ -64,7 +65,7 @@ class Ids(UpgradeTest):
         self.assertEqual([self.logs(member) for member in self.members], [["clog.ids", "log"]] * 3)
         self.assertEqual(self.shell("cat mnt/clog.ids/stream mnt/log/stream"), b"mine\nx\n")
         self.clog("backup", "with", version=OLD)
-        self.assertIn(b"all whole", self.clog("verify", "with", version=OLD))
+        self.assertIn(b"all whole", self.run_program([program(OLD), "verify", "with"]))
 
     def test_an_old_leader_gets_no_ids_and_a_new_one_still_knows_them(self):
         first, _, third = self.members
@@ -93,6 +94,28 @@ class Ids(UpgradeTest):
         for member in self.members:
             self.hand_over(member, NEW)
         self.assertEqual([self.post(1), self.post(2)], [(1, "300", False)] * 2)
+
+
+class NewCluster(UpgradeTest):
+    certificates = False
+
+    def window_of(self, *chosen):
+        """Founds a cluster anew, with members of these versions."""
+        for member in self.members:
+            self.assertEqual(member.stop(), 0)
+            shutil.rmtree(member.data)
+        for member, version in zip(self.members, chosen):
+            member.put(version)
+            member.level = None
+            member.options = ("--peer", self.address(int(member.name[1:])), "--bootstrap", "--join",
+                              ",".join(map(self.address, (1, 2, 3))))
+            member.launch()
+        self.wait_for_voters(3)
+        self.shell("echo x >> mnt/append")
+        return read(self.member.path("status/ids"))
+
+    def test_ids_are_on_only_if_all_first_members_know_them(self):
+        self.assertEqual([self.window_of(NEW, NEW, NEW), self.window_of(NEW, NEW, OLD)], [b"5m\n", b"off\n"])
 
 
 if __name__ == "__main__":
