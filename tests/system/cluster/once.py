@@ -116,7 +116,7 @@ class Alone(OnceTest):
         self.assertEqual([name for name in os.listdir(self.member.mount) if "ids" in name], [])
 
     def test_a_retry_may_take_another_interface(self):
-        ways = [way for way in self.ways() if way != self.by_mount]  # the mount knows its caller, and they do not
+        ways = self.ways()  # on loopback, each of them is the local user
         self.assertEqual([way("a", b"x") for way in ways], [(0, False)] + [(0, True)] * (len(ways) - 1))
         self.assertEqual(self.by_http('"a"', b"x"), (0, True))
 
