@@ -167,6 +167,17 @@ static int append(struct cluster *cluster, struct log_frame *frame)
 	return entries_take(cluster, frame);
 }
 
+/* Damage may have hidden where the last kept entry ends (load_step). A cut has read that entry, so now it is known. */
+static void learn_end(struct cluster *cluster)
+{
+	const bool pending = cluster->steps.end > cluster->steps.first;
+	struct log_tail *known = pending ? &cluster->steps.all[cluster->steps.end - 1].after : &cluster->applied;
+	struct log_tail tail;
+	log_tail(cluster->log, &tail);
+	known->next_offset = tail.next_offset;
+	known->stream_size = tail.stream_size;
+}
+
 static int cut(struct cluster *cluster, uint64_t first)
 {
 	struct log_job *job;
@@ -185,6 +196,7 @@ static int cut(struct cluster *cluster, uint64_t first)
 	if (job != NULL)
 		writer_run(cluster, job);
 	cut_steps(cluster, first);
+	learn_end(cluster);
 	lookup_expire(cluster, UINT64_MAX);
 	reads_cut(cluster);
 	append_cut(cluster, first);

@@ -457,3 +457,11 @@ size_t log_damage(const struct log *log, const struct log_damage **damage)
 	*damage = log->damage;
 	return log->damage_count;
 }
+
+bool log_is_damaged(const struct log *log, uint64_t entry)
+{
+	for (size_t i = 0; i < log->damage_count; i++)
+		if (entry >= log->damage[i].first_entry && entry <= log->damage[i].last_entry)
+			return true;
+	return false;
+}

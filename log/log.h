@@ -223,7 +223,7 @@ void log_job_cancel(struct log *log, struct log_job *job);
 int log_sync(struct log *log, struct clog_error *err);
 /* Cuts the tail: the entry and all after it are gone, as if they had never been appended. In memory at once (it may
  * read a header and an index); gives in *job what has to be done on the disk before the next write job, or NULL. No job
- * may be out: -EBUSY. -EINVAL below what was trimmed, -EBADMSG when the entry before it is damaged. */
+ * may be out: -EBUSY. -EINVAL below what was trimmed, unless the entry is damaged; -EBADMSG when the one before it is. */
 int log_truncate_begin(struct log *log, uint64_t entry, struct log_job **job, struct clog_error *err);
 /* Trims the head: records below the offset are gone at once; the segments that hold nothing else are deleted by chores,
  * the last one kept. Going back is asking for nothing. -EINVAL past what is durable. May block, unless the offset is the end of a
@@ -332,6 +332,8 @@ struct log_damage {
 };
 /* Gives the damage that opening and verifying have met; borrowed until the log changes. Returns the count. */
 size_t log_damage(const struct log *log, const struct log_damage **damage);
+/* Whether that damage touches the entry. */
+bool log_is_damaged(const struct log *log, uint64_t entry);
 
 /* ---- Reading ------------------------------------------------------------------------------------------------- */
 

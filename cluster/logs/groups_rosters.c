@@ -161,7 +161,7 @@ static bool awaits_deletion(const struct cluster *cluster)
 	const uint64_t entry = cluster->storage.reclaim.given_up;
 	struct log_tail base;
 	log_base(cluster->log, &base);
-	return base.entry < entry && (mend_knows(cluster, entry) || log_base_lost(cluster->log)) &&
+	return base.entry < entry && (log_is_damaged(cluster->log, entry) || log_base_lost(cluster->log)) &&
 	       !MUTANT(ROSTER_KEEPS_DAMAGE);
 }
 

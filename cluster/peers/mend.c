@@ -39,19 +39,9 @@ bool mend_refuses_appends(const struct cluster *cluster)
 	return cluster_leads(cluster) && catalog_active(&cluster->machine.logs) && cluster->machine.logs.lost;
 }
 
-bool mend_knows(const struct cluster *cluster, uint64_t entry)
-{
-	const struct log_damage *damage;
-	size_t count = log_damage(cluster->log, &damage);
-	for (size_t i = 0; i < count; i++)
-		if (entry >= damage[i].first_entry && entry <= damage[i].last_entry)
-			return true;
-	return false;
-}
-
 void mend_suspect(struct cluster *cluster, uint64_t entry)
 {
-	if (mend_knows(cluster, entry))
+	if (log_is_damaged(cluster->log, entry))
 		return;
 	cluster->peers.mend.suspect = entry;
 	cluster->host->wake_soon(cluster->host);
@@ -60,7 +50,8 @@ void mend_suspect(struct cluster *cluster, uint64_t entry)
 bool mend_allows_cut(struct cluster *cluster, uint64_t entry)
 {
 	struct log_frame *frame = NULL;
-	const int rc = mend_knows(cluster, entry) ? -EBADMSG : log_read_rows(cluster->log, entry, &frame, NULL);
+	const int rc = log_is_damaged(cluster->log, entry) ? -EBADMSG
+	                                                   : log_read_rows(cluster->log, entry, &frame, NULL);
 	log_frame_unref(frame);
 	if (rc == -EBADMSG)
 		mend_suspect(cluster, entry);

@@ -34,8 +34,6 @@ struct mend {
 	struct mend_base base;
 };
 
-/* Whether the entry is known to be damaged. */
-bool mend_knows(const struct cluster *cluster, uint64_t entry);
 /* Reports an unreadable entry, so that its segment is scrubbed to find all the damage. */
 void mend_suspect(struct cluster *cluster, uint64_t entry);
 /* Whether the log can be truncated after the entry. It must be readable, or its end is unknown. Blocks. */

@@ -57,7 +57,7 @@ int piece_take(struct cluster *cluster, struct log_read *load, uint32_t count, s
 	int rc = log_read_end(cluster->log, load);
 	if (rc == -EBADMSG) {
 		/* Each heartbeat retries this read, so report the damage only if it is new. */
-		if (!mend_knows(cluster, load->entry))
+		if (!log_is_damaged(cluster->log, load->entry))
 			observe_event(OBSERVE_ERROR, "entry_damaged", OBSERVE_NUMBER("entry", load->entry));
 		mend_suspect(cluster, load->entry);
 		mend_needed(cluster, load->entry);

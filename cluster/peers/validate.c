@@ -150,10 +150,10 @@ const char *validate_frames(const struct cluster *cluster, const struct message 
 	if (first == count || append->term < core_term(cluster->core) || before > tail.entry ||
 	    core_term_of(cluster->core, before) != before_term || find_tail(cluster, before, &tail) != 0)
 		return NULL;
-	/* Trimmed records were committed, so they must not be overwritten. */
+	/* Trimmed records were committed, so they must not be overwritten, unless damage has hidden their terms. */
 	uint64_t first_offset, stream_begin;
 	log_begin(cluster->log, &first_offset, &stream_begin);
-	if (before < end && tail.next_offset < first_offset)
+	if (before < end && tail.next_offset < first_offset && !log_is_damaged(cluster->log, before + 1))
 		return "the message would overwrite entries that were already committed and trimmed";
 	for (size_t i = first; i < count; i++) {
 		if (!log_frame_follows(frames[i], &tail))

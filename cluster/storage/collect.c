@@ -89,7 +89,7 @@ static void miss(struct cluster *cluster, struct collector *collector, int statu
 	collector->unreadable = collector->unreadable || read->unreadable;
 	/* EIO counts as damage in the archive, but in a segment only once the scrub has confirmed it. */
 	if (status == -EBADMSG ||
-	    (status == -EIO && (read->record.entry == 0 || mend_knows(cluster, read->record.entry)))) {
+	    (status == -EIO && (read->record.entry == 0 || log_is_damaged(cluster->log, read->record.entry)))) {
 		span->offset = log_readable_after(cluster->log, span->log, span->offset);
 		return;
 	}

@@ -120,8 +120,8 @@ static int truncate_log(struct log *log, uint64_t entry, struct log_job *job)
 		rc = load_mark(log, segment);
 	if (rc == 0)
 		rc = tail_after(log, segment, entry - 1, &tail);
-	/* Offsets that a trim has hidden must not be given again. */
-	if (rc == 0 && tail.next_offset < log->first_offset)
+	/* Offsets that a trim has hidden must not be given again. What replaces damage has the same ones, and stays hidden. */
+	if (rc == 0 && tail.next_offset < log->first_offset && !log_is_damaged(log, entry))
 		rc = -EINVAL;
 	if (rc == 0)
 		rc = take_segments(log, job, entry, &written);
