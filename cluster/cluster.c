@@ -154,6 +154,7 @@ void cluster_advance(struct cluster *cluster)
 		return;
 	look_at_members(cluster);
 	look_at_core(cluster);
+	receive_early(cluster);
 	entries_apply(cluster);
 	/* The end of a delay shows at once; its beginning, at the next look. */
 	if (!progress_keeps_up(cluster))

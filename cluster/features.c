@@ -86,6 +86,7 @@ void features_finish(struct cluster *cluster)
 {
 	pool_finish(&cluster->requests.pool);
 	append_finish(cluster);
+	early_drop_held(cluster);
 	hold_finish(cluster);
 	lease_finish(cluster);
 	survey_finish(cluster);

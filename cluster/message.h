@@ -112,7 +112,7 @@ struct message_request {
 struct message_result {
 	uint64_t number;
 	int32_t status;      /* 0 or a negative errno */
-	uint64_t value;      /* FORWARD: the first offset; CONTROL: the entry; END: the next offset */
+	uint64_t value;      /* FORWARD: the first offset; CONTROL: the entry; END: the next offset, unless early */
 	uint64_t entry;      /* committed: the sender of the request answers its user once it has applied this one */
 	uint64_t entry_term; /* of it: who has it in this term has all before it as well */
 };
@@ -150,6 +150,9 @@ struct message {
 	/* APPEND, INSTALL: the receiver's start when it voted for the sender, if all voters did in this term; else 0. */
 	uint64_t elected;
 	uint32_t level; /* of entries that the sender understands; 0 from versions before level 2 */
+	/* FORWARD, END: the sender takes an early result. RESULT: it is one, so its entry may not be committed (early.h). */
+	bool early;
+	uint64_t durable; /* ECHO_RESULT: the last entry on the sender's disk; 0 from version 0.6.0 and before */
 	/* Set by the transport: SERVICE_VERSION_SIZE borrowed bytes with the version in the sender's hello. NULL: it had none. */
 	const char *version;
 	union {

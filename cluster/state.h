@@ -124,6 +124,7 @@ struct cluster {
 	unsigned reads_out; /* reads that the host is running */
 	struct lookups lookups;
 	struct echo echo;
+	struct early early;
 	struct guard guard;
 	struct clock clock;
 	struct due due;

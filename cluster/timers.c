@@ -118,6 +118,7 @@ static const struct periodic_work {
 	TIMER(never, entries_report_trim),
 	TIMER(has_others, mend_look),
 	TIMER(disk_lacks_room, chore_look),
+	TIMER(has_others, echo_look),
 	TIMER(has_others, repeat),
 	TIMER(ids_busy, in_the_turn),
 	TIMER(is_refreshing, in_the_turn),

@@ -44,6 +44,24 @@ void append_doubts_forget(struct cluster *cluster)
 	batch_move_all(cluster, BATCH_CONFIRMING, BATCH_WAITING);
 }
 
+void append_answer_early(struct cluster *cluster, const struct batch *batch)
+{
+	if (batch->takes_early && place_result_size(batch) <= EARLY_DATA_SIZE_MAX &&
+	    early_open(cluster, batch->origin, batch->entry))
+		place_answer(cluster, batch, 0, true);
+}
+
+void append_written(struct cluster *cluster)
+{
+	const uint64_t now_ns = cluster->host->time_ns(cluster->host), durable = log_durable(cluster->log);
+	for (struct batch *batch = BATCH_FIRST(cluster, BATCH_PROPOSED); batch != NULL && batch->entry <= durable;
+	     batch = batch->next)
+		if (batch->written_ns == 0) {
+			batch->written_ns = now_ns;
+			append_answer_early(cluster, batch);
+		}
+}
+
 void append_apply(struct cluster *cluster)
 {
 	struct batch *batch, *next;
@@ -68,7 +86,7 @@ static void answer(struct cluster *cluster, struct batch *batch, int status)
 	batch_move(cluster, batch, BATCH_NONE, NULL);
 	/* One that fails has nothing to say of another's batch: an earlier leader may have appended it. */
 	if (batch->origin != 0 && cluster->failure == 0)
-		place_answer(cluster, batch, status);
+		place_answer(cluster, batch, status, false);
 	if (trace_on())
 		spans_answer(cluster, batch, status, now_ns);
 	if (status != 0 && (status != -ENXIO || batch->expected != SERVICE_NOWHERE))

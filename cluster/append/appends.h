@@ -65,11 +65,13 @@ void append_tell_ready(struct cluster *cluster);
 int append_propose(struct cluster *cluster, struct clog_error *err);
 /* Moves the gathered batches to BATCH_PROPOSED, once their frame is in the log. `after` is the log's new tail. */
 void append_accepted(struct cluster *cluster, const struct log_frame *frame, const struct log_tail *after);
-/* Sets written_ns in the proposed batches that have just become durable on this member's disk. */
-void append_written(struct cluster *cluster);
 
 /* ---- answer.c ---- */
 
+/* Sets written_ns in the proposed batches that have just become durable here, and answers them early. */
+void append_written(struct cluster *cluster);
+/* Sends an early result for a proposed batch of another member, if core/early.h allows that. */
+void append_answer_early(struct cluster *cluster, const struct batch *batch);
 /* Moves the batches whose entries are applied to DONE. */
 void append_apply(struct cluster *cluster);
 /* Answers and frees the batches that are DONE. */
@@ -172,7 +174,9 @@ uint64_t place_outcome(const struct batch *batch, uint32_t run);
 /* Recovers a repeated batch's offsets from the entry that has it. Returns as lookup; -ENOENT if it lacks them. */
 int place_recall(struct cluster *cluster, struct batch *batch, uint64_t entry);
 /* Sends the result of a forwarded batch, with the offsets of its runs, to the member that it came from. */
-void place_answer(struct cluster *cluster, const struct batch *batch, int status);
+void place_answer(struct cluster *cluster, const struct batch *batch, int status, bool early);
+/* The bytes of data in a batch's result, if that is a success. */
+size_t place_result_size(const struct batch *batch);
 /* Copies the runs' offsets from the leader's answer into the forwarded batch. False if the answer lacks them. */
 bool place_result(struct cluster *cluster, const struct message *message);
 /* Sets an append's status and first offset, once its batch has ended with that status. */

@@ -86,6 +86,7 @@ struct batch {
 	/* The fields that identify the batch, so that a repeated one is recognised. */
 	uint64_t origin;            /* the member that forwarded it; 0: it is this member's own */
 	uint64_t number;            /* the number of the request that forwards it to the leader */
+	bool takes_early;           /* `origin` takes an early result (core/early.h) */
 	uint64_t session, sequence; /* its session, and its first record's sequence number; 0: none */
 	uint64_t key;               /* the key of a client's session; 0: it has its member's session, or none */
 	uint64_t ordinal;           /* its order among this member's batches in the session, or of producers */

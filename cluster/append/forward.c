@@ -129,6 +129,7 @@ static struct message header_of(const struct cluster *cluster, const struct batc
 	/* A spare hears of terms from the leader alone. */
 	return (struct message){.type = MESSAGE_FORWARD,
 	                        .term = cluster->members.spare ? cluster->members.spare_term : core_term(cluster->core),
+	                        .early = early_wanted(cluster),
 	                        .request = {.number = batch->number,
 	                                    .session = batch->session,
 	                                    .key = batch->key,
@@ -361,6 +362,7 @@ static int unpack(const struct cluster *cluster, const struct message *message, 
 	batch->expected = request->expected - (batch->by_key ? MESSAGE_BY_KEY : 0);
 	batch->origin = message->from;
 	batch->number = request->number;
+	batch->takes_early = message->early || MUTANT(EARLY_TO_OLD_MEMBER);
 	batch->session = request->session;
 	batch->key = request->key;
 	batch->sequence = request->sequence;

@@ -140,7 +140,12 @@ int place_recall(struct cluster *cluster, struct batch *batch, uint64_t entry)
 	return rc;
 }
 
-void place_answer(struct cluster *cluster, const struct batch *batch, int status)
+size_t place_result_size(const struct batch *batch)
+{
+	return (batch->run_count - 1) * sizeof(uint64_t);
+}
+
+void place_answer(struct cluster *cluster, const struct batch *batch, int status, bool early)
 {
 	const struct message_result result = {
 		.number = batch->number, .status = status, .value = batch->first_offset, .entry = batch->entry};
@@ -153,7 +158,8 @@ void place_answer(struct cluster *cluster, const struct batch *batch, int status
 		return;
 	for (uint32_t i = 0; i < count; i++)
 		offsets[i] = htole64(place_outcome(batch, i + 1));
-	request_send_result(cluster, batch->origin, &result, offsets, count * sizeof *offsets);
+	(early ? request_send_early : request_send_result)(cluster, batch->origin, &result, offsets,
+	                                                   count * sizeof *offsets);
 	free(offsets);
 }
 
@@ -163,7 +169,7 @@ bool place_result(struct cluster *cluster, const struct message *message)
 	uint64_t offset;
 	if (batch == NULL || message->result.status != 0)
 		return true;
-	if (message->size != (batch->run_count - 1) * sizeof offset)
+	if (message->size != place_result_size(batch))
 		return false;
 	for (uint32_t i = 1; i < batch->run_count; i++) {
 		memcpy(&offset, (const char *)message->data + (i - 1) * sizeof offset, sizeof offset);

@@ -476,14 +476,7 @@ void append_accepted(struct cluster *cluster, const struct log_frame *frame, con
 		batch->written_ns = 0;
 		offset += log_frame_count(batch->frame);
 		batch_move(cluster, batch, BATCH_PROPOSED, NULL);
+		if (MUTANT(EARLY_UNSYNCED))
+			append_answer_early(cluster, batch);
 	}
-}
-
-void append_written(struct cluster *cluster)
-{
-	const uint64_t now_ns = cluster->host->time_ns(cluster->host), durable = log_durable(cluster->log);
-	for (struct batch *batch = BATCH_FIRST(cluster, BATCH_PROPOSED); batch != NULL && batch->entry <= durable;
-	     batch = batch->next)
-		if (batch->written_ns == 0)
-			batch->written_ns = now_ns;
 }

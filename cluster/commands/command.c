@@ -137,11 +137,23 @@ static void take_verdict(const struct cluster *cluster, struct service_command *
 	}
 }
 
+/* Finds the default log's end after an early result, which does not have it. */
+static void find_own_end(const struct cluster *cluster, struct service_command *command)
+{
+	struct service_log log;
+	served_log(cluster, SERVICE_DEFAULT_LOG, &log);
+	command->next_offset = log.next_offset;
+	if (cluster_detached(cluster) || cluster->logs.served.lost)
+		command->status = -EHOSTUNREACH;
+}
+
 void command_finish(const struct cluster *cluster, struct service_command *command)
 {
 	const struct catalog *table = &cluster->logs.served;
 	const bool finds = command->kind == SERVICE_FIND_LOG;
 	const bool ends = command->kind == SERVICE_END || command->kind == SERVICE_FIND_READERS;
+	if (ends && command->status == 0 && command->value == REQUEST_AT_THE_END)
+		find_own_end(cluster, command);
 	if (command->kind == SERVICE_FIND_READERS && command->marks != NULL)
 		paging_answer(table, command);
 	take_verdict(cluster, command);

@@ -7,6 +7,7 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 /* A request that waits for a disk read, or for an earlier change of membership. Its data follows the struct. */
 struct parked {
@@ -263,7 +264,7 @@ void promise_keep(struct cluster *cluster)
 			request->entry = 0;
 			request->status = -ETIMEDOUT;
 		}
-		if (request->entry > cluster->applied.entry) {
+		if (MAX(request->entry, early_awaited(cluster, request->early)) > cluster->applied.entry) {
 			at = &request->next;
 			continue;
 		}
@@ -332,6 +333,7 @@ void promise_resign(struct cluster *cluster)
 	unpark(cluster, &cluster->requests.parked, decline);
 	echo_forget(cluster);
 	promise_finish(cluster);
+	early_resign(cluster);
 }
 
 void promise_finish(struct cluster *cluster)

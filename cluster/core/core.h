@@ -3,6 +3,7 @@
  *   propose.c    adds the leader's entries to the log (propose.h)
  *   request.c    pending commands, and the requests that the leader has accepted (request.h)
  *   echo.c       the read index: a majority confirms that this member still leads
+ *   early.c      results that let a follower commit by itself (early.h)
  *   lookup.c     the member's own small reads (lookup.h)
  *   disk.c       gives the host reads and chores          writer.c   and writes (writer.h)
  *   guard.c      checks appends that have a condition on their keys
@@ -13,6 +14,7 @@
 #define CLOG_CLUSTER_CORE_CORE_H
 
 #include "cluster/core/clock.h"
+#include "cluster/core/early.h"
 #include "cluster/core/hooks.h"
 #include "cluster/core/lookup.h"
 #include "cluster/core/propose.h"
@@ -86,7 +88,7 @@ bool disk_lacks_room(const struct cluster *cluster);
 /* ---- echo.c ---- */
 
 /* As leader: answers a copy of the request, once a majority has confirmed that it still leads, and it has applied
- * the request's entry and all that were committed before. */
+ * the request's entry and all that were committed before, here or by an early result. */
 void echo_ask(struct cluster *cluster, const struct request *request);
 /* Lets a MESSAGE_END for the leader confirm its term, if this member may do that. */
 void echo_vouch(const struct cluster *cluster, struct message *end);
@@ -98,6 +100,8 @@ uint64_t echo_want(struct cluster *cluster);
 void echo_begin(struct cluster *cluster);
 void echo_receive(struct cluster *cluster, const struct message *message);
 void echo_result(struct cluster *cluster, const struct message *message);
+/* Begins a round if reads still wait for open entries, so that the followers report what they have (early.h). */
+void echo_look(struct cluster *cluster);
 /* Repeats the running round's question to the voters, in case a message was lost. */
 void echo_repeat(struct cluster *cluster);
 /* Drops the requests that wait for a confirmation of the leadership, after the member has lost it. */

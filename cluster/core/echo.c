@@ -71,14 +71,26 @@ uint64_t echo_want(struct cluster *cluster)
 
 void echo_ask(struct cluster *cluster, const struct request *request)
 {
-	if (request_keep(cluster, &cluster->echo.next, request))
-		echo_begin(cluster);
+	if (!request_keep(cluster, &cluster->echo.next, request))
+		return;
+	cluster->echo.next->early = early_begin_read(cluster);
+	echo_begin(cluster);
 }
 
 void echo_vouch(const struct cluster *cluster, struct message *end)
 {
 	if (end->term == core_term(cluster->core) && !probation_on(cluster))
 		end->request.sequence = MESSAGE_VOUCHES;
+	end->early = early_wanted(cluster);
+}
+
+/* Lets the follower that asks commit the open entries by itself. It then takes the log's end from its own catalog. */
+static void answer_early(struct cluster *cluster, const struct request *request)
+{
+	const struct message_result result = {
+		.number = request->number, .value = REQUEST_AT_THE_END, .entry = request->early.entry};
+	if (MUTANT(EARLY_READ_NOT_OPEN) ? result.entry != 0 : early_open(cluster, request->origin, result.entry))
+		request_send_early(cluster, request->origin, &result, NULL, 0);
 }
 
 /* The sender was in this term after its read had begun, and this leader still is. If the two are a majority, no later
@@ -89,7 +101,10 @@ void echo_take(struct cluster *cluster, const struct message *end, struct reques
 	                     end->term == core_term(cluster->core);
 	if (vouches && (is_majority(cluster, &request->origin, 1) || MUTANT(MINORITY_VOUCHES))) {
 		request->entry = cluster->commit;
+		request->early = early_begin_read(cluster);
 		request_promise(cluster, request);
+		if (end->early && !MUTANT(EARLY_NOT_FOR_READS))
+			answer_early(cluster, request);
 	} else {
 		echo_ask(cluster, request);
 	}
@@ -97,8 +112,12 @@ void echo_take(struct cluster *cluster, const struct message *end, struct reques
 
 void echo_receive(struct cluster *cluster, const struct message *message)
 {
-	const struct message answer = {
-		.type = MESSAGE_ECHO_RESULT, .term = core_term(cluster->core), .round = message->round};
+	/* Not the commit index, which a restart lowers. */
+	const struct message answer = {.type = MESSAGE_ECHO_RESULT,
+	                               .term = core_term(cluster->core),
+	                               .durable = MUTANT(EARLY_TELLS_COMMIT) ? cluster->commit
+	                                                                     : log_durable(cluster->log),
+	                               .round = message->round};
 	/* A majority with a member on probation in it proves nothing. */
 	if (message->term == core_term(cluster->core) && !probation_on(cluster))
 		peer_send(cluster, message->from, &answer);
@@ -107,8 +126,10 @@ void echo_receive(struct cluster *cluster, const struct message *message)
 void echo_result(struct cluster *cluster, const struct message *message)
 {
 	struct echo *echo = &cluster->echo;
-	if (!echo->out || message->round != echo->round || message->term != core_term(cluster->core) ||
-	    !cluster_leads(cluster) || !machine_is_voter(&cluster->machine.members, message->from))
+	if (message->term != core_term(cluster->core) || !cluster_leads(cluster))
+		return;
+	early_heard(cluster, message);
+	if (!echo->out || message->round != echo->round || !machine_is_voter(&cluster->machine.members, message->from))
 		return;
 	for (size_t i = 0; i < echo->heard_count; i++)
 		if (echo->heard[i] == message->from)
@@ -120,6 +141,15 @@ void echo_result(struct cluster *cluster, const struct message *message)
 		finish_round(cluster);
 		echo_begin(cluster);
 	}
+}
+
+void echo_look(struct cluster *cluster)
+{
+	for (const struct request *request = cluster->requests.promised; request != NULL; request = request->next)
+		if (early_awaited(cluster, request->early) > cluster->commit)
+			echo_want(cluster);
+	if (cluster_leads(cluster))
+		echo_begin(cluster);
 }
 
 void echo_repeat(struct cluster *cluster)

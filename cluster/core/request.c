@@ -72,6 +72,11 @@ uint64_t request_number(struct cluster *cluster)
 	return ++cluster->requests.number;
 }
 
+bool request_is_of_this_run(const struct cluster *cluster, uint64_t number)
+{
+	return number > cluster->start << 32 && number <= cluster->requests.number;
+}
+
 bool request_idle(const struct cluster *cluster)
 {
 	return cluster->requests.commands == NULL;
@@ -115,6 +120,20 @@ void request_send_result(struct cluster *cluster, uint64_t member, const struct 
 	                          .size = size};
 	if (result->status == 0)
 		message.result.entry_term = log_term(cluster->log, result->entry);
+	peer_send(cluster, member, &message);
+}
+
+void request_send_early(struct cluster *cluster, uint64_t member, const struct message_result *result, const void *data,
+                        size_t size)
+{
+	/* Without entry_term it commits nothing at a member that has restarted as an older version meanwhile. */
+	assert(result->entry_term == 0);
+	const struct message message = {.type = MESSAGE_RESULT,
+	                                .term = core_term(cluster->core),
+	                                .early = true,
+	                                .result = *result,
+	                                .data = data,
+	                                .size = size};
 	peer_send(cluster, member, &message);
 }
 

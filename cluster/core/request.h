@@ -14,6 +14,7 @@
 #ifndef CLOG_CLUSTER_CORE_REQUEST_H
 #define CLOG_CLUSTER_CORE_REQUEST_H
 
+#include "cluster/core/early.h"
 #include "cluster/message.h"
 #include "service/service.h"
 
@@ -40,6 +41,7 @@ struct request {
 	int status;
 	uint64_t value;
 	uint64_t entry; /* answer once this entry is applied; UINT64_MAX: once a transfer of leadership has ended */
+	struct early_wait early; /* and once these entries are applied, which a follower may have committed */
 };
 
 struct requests {
@@ -67,6 +69,8 @@ struct service_command *request_find(const struct cluster *cluster, uint64_t num
 bool request_has_reached(const struct cluster *cluster, uint64_t entry);
 /* Returns a new number for a request to another member. */
 uint64_t request_number(struct cluster *cluster);
+/* Whether request_number has given that number since the member's last start or probation. */
+bool request_is_of_this_run(const struct cluster *cluster, uint64_t number);
 bool request_idle(const struct cluster *cluster);
 
 /* ---- The requests that the leader has accepted ---- */
@@ -80,6 +84,9 @@ void request_promise(struct cluster *cluster, const struct request *promised);
 /* Sends a result to another member. The data is copied. */
 void request_send_result(struct cluster *cluster, uint64_t member, const struct message_result *result,
                          const void *data, size_t size);
+/* Likewise for a result whose entry early_open has allowed. */
+void request_send_early(struct cluster *cluster, uint64_t member, const struct message_result *result, const void *data,
+                        size_t size);
 /* Sends a listing's result and rows, which are in `message`, to the member `origin`; 0 is this member. */
 void request_reply(struct cluster *cluster, uint64_t origin, const struct message *message);
 

@@ -186,7 +186,10 @@ int find_op(struct cluster *cluster, struct service_read *asked)
 	if (!asked->fresh)
 		return go_on(find, AGAIN);
 	const int rc = service_refresh(&cluster->service, &asked->refresh, asked->log, refreshed, find);
-	return rc == SERVICE_PENDING ? rc : go_on(find, take_refresh(find));
+	if (rc != SERVICE_PENDING)
+		return go_on(find, take_refresh(find));
+	refresh_note_key_read(cluster);
+	return rc;
 }
 
 void find_end(struct service_read *asked)

@@ -152,6 +152,7 @@ void peer_send_now(struct cluster *cluster, uint64_t id, const char *address, st
 		message->elected = ballot_start(cluster, id);
 	if (peer != NULL)
 		announce_sent(peer, message);
+	early_sent(cluster, message);
 	cluster->host->send(cluster->host, id, address, message);
 }
 

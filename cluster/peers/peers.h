@@ -32,6 +32,7 @@ struct cluster;
 #define REFRESH_CONTACT_MS 3000u /* extra wait for a leader after startup: 0.3.0 redials a member only every 1.5 s */
 #define REFRESH_BURST 256u       /* requests for the log's end that are sent at once while nothing commits */
 #define REFRESH_GAP_MS 1u        /* the interval between requests for the log's end after REFRESH_BURST */
+#define REFRESH_SAVED_MAX 16384U /* unused requests that are saved for a burst of reads by key */
 
 #define ANNOUNCE_STREAK 8u    /* entries in quick succession, after which the leader expects another one */
 #define ANNOUNCE_LINGER_MS 2u /* how long announcing a commit waits for an expected entry to carry it */
@@ -116,6 +117,8 @@ struct refresh {
 	uint64_t found_ms; /* when a leader first became known after startup; 0: not yet */
 	uint64_t led_ms;   /* when a leader was last known, and the member was not behind */
 	uint64_t spent_ms; /* the rate limit: each round without a new commit moves this time forward */
+	uint64_t saved;    /* the rounds that reads by key may begin beyond that limit */
+	bool for_keys;     /* a read by key waits for the next round */
 	uint64_t due_ms;   /* when the rate limit allows the next round; 0: none is waiting */
 };
 
@@ -206,6 +209,8 @@ void flow_wait(struct peer *peer);
 
 /* Processes the message that was set aside (peer_hold), if the log is idle now. */
 void receive_held(struct cluster *cluster);
+/* Processes the early results whose entries this member has acknowledged (core/early.h). */
+void receive_early(struct cluster *cluster);
 
 /* ---- slow.c ---- */
 
@@ -235,6 +240,8 @@ const char *validate_frames(const struct cluster *cluster, const struct message 
 /* ---- refresh.c ---- */
 
 int refresh_op(struct service *service);
+/* Call this when a read by key has begun to wait for a refresh. */
+void refresh_note_key_read(struct cluster *cluster);
 /* Ends, begins and repeats the rounds of asking the leader for the log's end. */
 void refresh_advance(struct cluster *cluster);
 /* Handles the leader's answer about the log's end. False if the result belongs to another request. */

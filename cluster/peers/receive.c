@@ -264,8 +264,17 @@ static void note_clock(struct cluster *cluster, struct peer *peer)
 
 static void receive_result(struct cluster *cluster, const struct message *message)
 {
-	if (!ask_is_overtaken(cluster, message) && !survey_result(cluster, message) && place_result(cluster, message))
+	if (message->early)
+		early_hold(cluster, message);
+	else if (!ask_is_overtaken(cluster, message) && !survey_result(cluster, message) &&
+	         place_result(cluster, message))
 		ask_take_rows(cluster, message);
+}
+
+void receive_early(struct cluster *cluster)
+{
+	for (struct early_result *result; (result = early_release(cluster)) != NULL; free(result))
+		receive_result(cluster, &result->message);
 }
 
 static void receive_alive(struct cluster *cluster, const struct message *message, struct peer *peer)

@@ -33,19 +33,35 @@ int refresh_op(struct service *service)
 	return SERVICE_PENDING;
 }
 
+void refresh_note_key_read(struct cluster *cluster)
+{
+	cluster->peers.refresh.for_keys = true;
+}
+
 /* Rate-limits requests for the log's end while nothing commits, so that a process that polls in a tight loop cannot
- * keep the whole cluster busy. After a commit, a request is always allowed. */
+ * keep the whole cluster busy. After a commit, a request is always allowed.
+ *
+ * A program that reads many keys looks like such a loop, but it ends. So requests that the limit has allowed, and that
+ * nobody has used, are saved for reads by key. In the long run a loop still gets one in each REFRESH_GAP_MS. */
 static bool may_begin(struct cluster *cluster, uint64_t now_ms)
 {
 	struct refresh *refresh = &cluster->peers.refresh;
 	if (cluster->commit != refresh->commit)
 		return true;
-	if (refresh->spent_ms >= now_ms + REFRESH_BURST * REFRESH_GAP_MS) {
-		refresh->due_ms = now_ms + REFRESH_GAP_MS;
-		return false;
+	if (refresh->spent_ms < now_ms) {
+		refresh->saved = MIN(refresh->saved + (now_ms - refresh->spent_ms) / REFRESH_GAP_MS, REFRESH_SAVED_MAX);
+		refresh->spent_ms = now_ms;
 	}
-	refresh->spent_ms = (refresh->spent_ms > now_ms ? refresh->spent_ms : now_ms) + REFRESH_GAP_MS;
-	return true;
+	if (refresh->spent_ms < now_ms + REFRESH_BURST * REFRESH_GAP_MS) {
+		refresh->spent_ms += REFRESH_GAP_MS;
+		return true;
+	}
+	if (refresh->for_keys && refresh->saved > 0) {
+		refresh->saved--;
+		return true;
+	}
+	refresh->due_ms = now_ms + REFRESH_GAP_MS;
+	return false;
 }
 
 static void begin(struct cluster *cluster, uint64_t now_ms)
@@ -55,7 +71,7 @@ static void begin(struct cluster *cluster, uint64_t now_ms)
 	refresh->begun_ms = now_ms;
 	refresh->commit = cluster->commit;
 	refresh->term = 0;
-	refresh->answered = false;
+	refresh->answered = refresh->for_keys = false;
 	service_round_begin(&cluster->service);
 }
 

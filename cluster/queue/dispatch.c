@@ -232,10 +232,10 @@ static enum halt hand_out(struct queue *queue, const struct readers_row *row, ui
 
 static void end_at_once(struct queue *queue)
 {
-	for (struct ticket *ticket = TAILQ_LAST(&queue->waiting, ticket_list), *next; queue->at_once > 0;
-	     ticket = next) {
+	for (struct ticket *ticket = TAILQ_LAST(&queue->waiting, ticket_list), *next;
+	     ticket != NULL && queue->at_once > 0; ticket = next) {
 		next = TAILQ_PREV(ticket, ticket_list, link);
-		if (ticket->at_once)
+		if (ticket->at_once && ticket->end <= queue_log_end(queue))
 			ticket_end(ticket, -ENODATA);
 	}
 }

@@ -135,6 +135,12 @@ struct ticket *ticket_create(struct queue *queue, const struct update *update)
 	                          .since_ns = update->since_ns,
 	                          .worker = update->worker,
 	                          .at_once = update->kind == UPDATE_WANTS_NOW};
+	/* A follower may have acknowledged records that are not applied here (core/early.h). */
+	const struct cluster *cluster = queue->cluster;
+	if (ticket->at_once && early_last_open(cluster) != 0 && !MUTANT(EARLY_JOB_NOT_TAKEN)) {
+		const struct catalog_row *log = catalog_row(&cluster->machine.logs, queue->log);
+		ticket->end = log != NULL ? log->log.next_offset : 0;
+	}
 	queue->tickets++;
 	queue->counts[TICKET_NEW]++;
 	return ticket;

@@ -51,6 +51,7 @@ struct ticket {
 	struct service_worker worker;
 	bool at_once;  /* the worker wants a record only if one is available now */
 	bool declined; /* its worker has handed the record back, and cannot acknowledge it any more */
+	uint64_t end;  /* with at_once: there is no "no job" before the log is applied up to this offset */
 	int status;    /* the status for the worker once `entry` is applied */
 	uint64_t due_ms, entry;
 	uint64_t displaced_ms; /* until then, the worker may have the record through another take (queues.h) */

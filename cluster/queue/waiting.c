@@ -106,7 +106,9 @@ static void advance(struct cluster *cluster, struct listing *listing)
 
 void waiting_answer(struct cluster *cluster, uint64_t origin, uint64_t number, const struct control *control)
 {
-	const struct catalog_row *log = catalog_row(&cluster->logs.served, control->log);
+	/* Not the applied end: a follower may have acknowledged later jobs (core/early.h). */
+	const struct catalog_row *log = catalog_row(
+		MUTANT(EARLY_JOB_NOT_LISTED) ? &cluster->logs.served : &cluster->machine.logs, control->log);
 	const bool all = control->type == CONTROL_WAITING;
 	unsigned count = 0;
 	for (const struct listing *other = cluster->queues.dispatch.listings; other != NULL; other = other->next)

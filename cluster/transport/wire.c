@@ -340,6 +340,8 @@ size_t wire_encode_message(const struct message *message, unsigned char head[WIR
 	header.number = message->number;
 	header.elected = message->elected;
 	header.level = message->level;
+	header.early = message->early;
+	header.durable = message->durable;
 	header.body_case = bodies[message->type];
 	fill_body(message, &header, &body);
 	return pack(&header.base, message->size, head);
@@ -459,5 +461,7 @@ int wire_decode_message(const void *header, size_t size, struct message *message
 	message->number = body->number;
 	message->elected = body->elected;
 	message->level = body->level;
+	message->early = body->early;
+	message->durable = body->durable;
 	return take_body(body, message);
 }

@@ -127,7 +127,7 @@ static bool lose(struct several *several, size_t from, size_t to, struct message
 {
 	if (several->lost_count == 0 || message->type != several->lost_type || from != several->lost_from)
 		return false;
-	several->lost_count--;
+	several->lost_count -= !(message->type == MESSAGE_RESULT && message->early);
 	return true;
 }
 

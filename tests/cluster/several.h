@@ -92,7 +92,8 @@ void several_settle(struct several *several);
 void several_pass(struct several *several, uint64_t ms);
 /* Cuts or heals all links of a node. */
 void several_isolate(struct several *several, size_t i, bool cut);
-/* Loses the next `count` messages of a type that a node sends. Takes the filter's place. */
+/* Loses the next `count` messages of a type that a node sends, and the early results before them. Takes the filter's
+ * place. */
 void several_lose(struct several *several, size_t from, enum message_type type, unsigned count);
 /* Delivers to node `to` a message as if node `from` had sent it next. */
 void several_forge(struct several *several, size_t from, size_t to, const struct message *message);

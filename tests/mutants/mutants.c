@@ -377,6 +377,7 @@ const struct mutant mutants[] = {
          .bound = 2000},
 #include "tests/mutants/mutants_agenda.def"
 #include "tests/mutants/mutants_dedup.def"
+#include "tests/mutants/mutants_early.def"
 #include "tests/mutants/mutants_ids.def"
 #include "tests/mutants/mutants_keys.def"
 #include "tests/mutants/mutants_locks.def"

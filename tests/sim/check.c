@@ -448,6 +448,7 @@ void check_dies(struct node *node)
 	excuses_dies(node);
 	node->first_entry = stat.first_entry;
 	node->durable = log_durable(look_log(node->cluster));
+	node->log_noted = look_log_noted(node->cluster);
 	node->durable_term_count = copy_terms(node, &node->durable_terms);
 	node->last_count = service_members(node->service, node->last_members, SERVICE_MEMBERS_MAX);
 	node->last_commit = look_commit(node->cluster);

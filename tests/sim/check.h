@@ -318,7 +318,7 @@ void check_stopped(struct node *node);
 void check_deadlines(struct sim *sim);
 /* What a read has given. floor is what the member had shown as its next offset before. */
 void check_read(struct node *node, const struct service_read *read, int status, uint64_t floor);
-/* The offset that a question for the log's end was answered with; what was acknowledged when it was asked. */
+/* The offset that a question for the log's end was answered with; what was shown when it was asked. */
 void check_end_answer(struct node *node, uint32_t id, uint64_t value, uint64_t floor);
 
 /* ---- check_logs.c ---- */

@@ -31,14 +31,14 @@ bool check_is_at(const struct check_append *append, uint64_t offset)
 	       log->records[offset].i == 0;
 }
 
-/* Whether the member, as far as it knows, has the log: a spare has not. */
+/* Whether the member, as far as it knows, has the log: a spare has not, nor one that is removed. */
 static bool knows_log(const struct node *node)
 {
 	struct service_member members[SERVICE_MEMBERS_MAX];
 	size_t count = service_members(node->service, members, SERVICE_MEMBERS_MAX);
 	for (size_t i = 0; i < count; i++)
 		if (members[i].id == node->id)
-			return members[i].role != SERVICE_SPARE;
+			return members[i].role != SERVICE_SPARE && !look_removed(node->cluster);
 	return false;
 }
 
@@ -469,7 +469,7 @@ void check_end_answer(struct node *node, uint32_t id, uint64_t value, uint64_t f
 	if (value < floor || (value > log->next_offset && judged))
 		world_break(&sim->world,
 		            "%s says that the log ends at %" PRIu64 "; %" PRIu64
-		            " were acknowledged before the question, and %" PRIu64 " are committed",
+		            " were shown before the question, and %" PRIu64 " are committed",
 		            node->name, value, floor, log->next_offset);
 }
 

@@ -199,14 +199,16 @@ static void check_shown(struct node *node, uint32_t id, uint64_t applied)
 		            log->first_offset, check_end_at(log, applied));
 }
 
-/* Whether the member has its base from a leader that has lost this record to a fault, and so could not send it. */
+/* Whether the member has its base from a leader that has lost this record to a fault, and so could not send it.
+ * The leader may have repaired its archive since its last answer. */
 static bool inherits_hole(const struct node *node, uint32_t id, uint64_t offset)
 {
 	const struct node *leader = check_find(node->sim, look_leader(node->cluster));
 	struct log_span record = {.log = id, .offset = offset, .next_offset = offset + 1};
 	const bool installs = node->write != NULL && node->write->kind == JOB_INSTALL;
 	return installs && leader != NULL && node_up(leader) && (schedule_damaged(leader) || waits_outage(leader)) &&
-	       log_archive_lacks(look_log(leader->cluster), &record);
+	       (log_archive_lacks(look_log(leader->cluster), &record) ||
+	        (look_was_refused(node->cluster) && node->sim->world.now_us < leader->repaired_us + WORLD_SECOND));
 }
 
 /* Moves a span's beginning past the records that packs have, even if the member holds them for damaged. */

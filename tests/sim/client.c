@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "cluster/append/appends.h"
 #include "tests/sim/sim.h"
@@ -213,7 +214,14 @@ static void send_read(struct client *client, enum service_read_kind kind)
 
 /* ---- Refreshes ---- */
 
-/* Unless the member owns up to being behind, it shows all that was acknowledged anywhere before the call. */
+/* The end of what any member has acknowledged or shown of a log. */
+static uint64_t shown_end(const struct sim *sim, uint32_t id)
+{
+	const struct check_log *log = &sim->check.logs[id];
+	return MAX(log->acknowledged, check_end_at(log, sim->check.applied));
+}
+
+/* Unless the member owns up to being behind, it shows all that any member has shown before the call. */
 static void on_refreshed(void *arg)
 {
 	struct request *request = arg;
@@ -237,7 +245,7 @@ static void send_refresh(struct client *client)
 	                            .node = node,
 	                            .life = node->life,
 	                            .log = client->log,
-	                            .floor = node->sim->check.logs[client->log].acknowledged};
+	                            .floor = shown_end(node->sim, client->log)};
 	client->out++;
 	if (service_refresh(node->service, &request->refresh, client->log, on_refreshed, request) == SERVICE_DONE)
 		on_refreshed(request);
@@ -286,7 +294,7 @@ static void send_command(struct node *node, struct client *client, const struct 
 	struct check_log *log = &sim->check.logs[command->log];
 	struct request *request = world_allocate(NULL, sizeof *request);
 	*request = (struct request){
-		.sim = sim, .client = client, .node = node, .life = node->life, .floor = log->acknowledged};
+		.sim = sim, .client = client, .node = node, .life = node->life, .floor = shown_end(sim, command->log)};
 	request->command = *command;
 	request->since = sim->check.applied;
 	request->call = refusals_ask(sim, command);

@@ -31,6 +31,14 @@ void goals_wait(struct sim *sim, struct goal *goal, uint64_t progress, const cha
 	            sentence);
 }
 
+uint64_t goals_fetch_progress(const struct sim *sim)
+{
+	uint64_t lacking = 0;
+	for (const struct node *node = sim->nodes; node < sim->nodes + sim->node_count; node++)
+		lacking += node_up(node) ? look_fetches(node->cluster) : 0;
+	return lacking > 0 ? UINT64_MAX - lacking : 0;
+}
+
 bool goals_readers(struct sim *sim, unsigned nodes, uint64_t entry)
 {
 	bool reached = true;

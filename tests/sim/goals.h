@@ -28,6 +28,9 @@ void goals_start(struct sim *sim, const char *stage, uint64_t bound_us);
  * long without more progress. */
 void goals_wait(struct sim *sim, struct goal *goal, uint64_t progress, const char *format, ...)
 	__attribute__((format(printf, 4, 5)));
+/* Grows as the members lack fewer of the records that they fetch for a snapshot. Packs are tiny here, and each takes
+ * its syncs, so that may last longer than the bound. */
+uint64_t goals_fetch_progress(const struct sim *sim);
 /* Waits for each reader that check_reader_lags names. True if there is none. */
 bool goals_readers(struct sim *sim, unsigned nodes, uint64_t entry);
 /* Waits for passes to compact the log up to the offset. True if they have. */

@@ -337,12 +337,15 @@ static void tell_arriving(struct node *node, const struct message *message)
 
 void host_arriving(struct node *node, const struct message *message)
 {
+	if (message->type == MESSAGE_APPEND)
+		early_note_received(node, message);
 	tell_arriving(node, message);
 	node_after(node);
 }
 
 void host_receive(struct node *node, const struct message *message)
 {
+	early_note_received(node, message);
 	/* Any message with data may have come slowly. */
 	if (message->size > 0)
 		tell_arriving(node, message);

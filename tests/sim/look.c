@@ -28,6 +28,16 @@ bool look_probation(const struct cluster *cluster)
 	return cluster->vote.probation;
 }
 
+bool look_log_noted(const struct cluster *cluster)
+{
+	return cluster->writer.saved.has_log;
+}
+
+bool look_removed(const struct cluster *cluster)
+{
+	return cluster->members.removed;
+}
+
 bool look_probation_saved(const struct cluster *cluster)
 {
 	return cluster->vote.probation || cluster->writer.saved.probation || cluster->writer.saving.probation;
@@ -41,6 +51,14 @@ uint64_t look_term(const struct cluster *cluster)
 uint64_t look_leader(const struct cluster *cluster)
 {
 	return cluster->leader;
+}
+
+uint64_t look_open(const struct cluster *cluster, uint64_t member)
+{
+	for (size_t i = 0; i < EARLY_VOTERS - 1; i++)
+		if (cluster->early.followers[i].id == member)
+			return cluster->early.followers[i].entry;
+	return 0;
 }
 
 uint64_t look_commit(const struct cluster *cluster)
@@ -233,6 +251,16 @@ bool look_refills(const struct cluster *cluster)
 bool look_merges(const struct cluster *cluster)
 {
 	return cluster->storage.reclaim.merging;
+}
+
+uint64_t look_fetches(const struct cluster *cluster)
+{
+	return cluster->storage.refill.install.type != 0 ? cluster->storage.refill.asked.records : 0;
+}
+
+bool look_was_refused(const struct cluster *cluster)
+{
+	return cluster->storage.refill.refused.records > 0;
 }
 
 bool look_reclaim_ready(const struct cluster *cluster)

@@ -20,11 +20,17 @@ bool look_stands(const struct cluster *cluster);
 bool look_probation(const struct cluster *cluster);
 /* Whether it is so, or its disk may still say so. */
 bool look_probation_saved(const struct cluster *cluster);
+/* Whether its vote file says that it has entries. Until then it acknowledges none. */
+bool look_log_noted(const struct cluster *cluster);
+/* Whether it knows that it has been removed. */
+bool look_removed(const struct cluster *cluster);
 uint64_t look_term(const struct cluster *cluster);
 /* The member that it takes for the leader; 0: none. */
 uint64_t look_leader(const struct cluster *cluster);
 /* The last entry that it holds for committed. */
 uint64_t look_commit(const struct cluster *cluster);
+/* As leader: the last entry for which it has sent that member an early result; 0: none. */
+uint64_t look_open(const struct cluster *cluster, uint64_t member);
 /* The last entry that it has applied. */
 uint64_t look_applied(const struct cluster *cluster);
 /* Its machine, which stands at the log's end. */
@@ -78,6 +84,10 @@ bool look_pass_forced(const struct cluster *cluster, uint32_t id);
 /* Whether the pack that it begins to write came from another member; if not, whether it is made of other packs. */
 bool look_refills(const struct cluster *cluster);
 bool look_merges(const struct cluster *cluster);
+/* The records that it last asked the leader for, while a snapshot waits for them; otherwise 0. */
+uint64_t look_fetches(const struct cluster *cluster);
+/* Whether the leader's last answer had none of them. */
+bool look_was_refused(const struct cluster *cluster);
 /* Whether reclaim waits for nothing but its turn among the chores. On a full disk the log's own chores go first. */
 bool look_reclaim_ready(const struct cluster *cluster);
 /* Whether no index and no copy of a state is still to be written. Until then some bytes exist only once. */

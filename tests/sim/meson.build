@@ -5,7 +5,7 @@ sim_lib = static_library('sim', 'check.c', 'check_answers.c', 'check_end.c', 'ch
   'check_logs.c', 'check_readers.c', 'queue/check_workers.c', 'check_producers.c', 'configs.c', 'coordinator.c', 'coordinator_rosters.c', 'holder.c', 'queue/jobs.c', 'queue/letters.c', 'producer.c',
   'queue/agenda.c', 'queue/shifts.c', 'queue/times.c', 'queue/waiting.c', 'queue/worker.c', 'schedule_logs.c', 'schedule_loss.c', 'schedule_rot.c', 'trial.c', 'trial_space.c', 'waits.c',
   'excuses/clocks.c', 'excuses/durable.c', 'excuses/excuses.c', 'excuses/proposals.c', 'excuses/shares.c',
-  'features/backups.c', 'features/features.c', 'features/ids.c', 'features/operator.c', 'features/pairs.c', 'features/parts.c', 'features/refusals.c',
+  'features/backups.c', 'features/early.c', 'features/features.c', 'features/ids.c', 'features/operator.c', 'features/pairs.c', 'features/parts.c', 'features/refusals.c',
   'keys/check_changes.c', 'keys/check_passes.c', 'keys/check_reads.c', 'keys/lockers.c', 'keys/truth.c', 'keys/users.c', '../cluster/crashes.c',
   include_directories: root, dependencies: sim_needs, c_args: simulated)
 sim_dep = declare_dependency(link_whole: sim_lib, link_with: cluster_mutants_lib, include_directories: root,

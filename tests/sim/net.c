@@ -6,6 +6,8 @@
 
 #include "tests/sim/sim.h"
 
+#define ACKNOWLEDGEMENT_LOSS 750U /* in a thousand */
+
 /* A message on its way. */
 struct net_letter {
 	struct net_letter *next, **link; /* of all that are on their way */
@@ -186,9 +188,20 @@ static struct net_letter *write_letter(struct node *from, struct node *to, uint6
 		letter->next->link = &letter->next;
 	from->sim->net.letters = letter;
 	letter->message.data = letter->data;
+	if (early_is_unknown_to(from) || early_is_unknown_to(to)) {
+		letter->message.early = false;
+		letter->message.durable = 0;
+	}
 	if (message->size > 0)
 		memcpy(letter->data, message->data, message->size);
 	return letter;
+}
+
+/* In some lives with loss, most acknowledgements get lost. So followers know of commits long before their leader. */
+static unsigned loss_of(const struct sim *sim, const struct message *message)
+{
+	const bool deafens = sim->net.loss != 0 && !sim->schedule.mild && sim->options.seed % 5 == 1;
+	return deafens && message->type == MESSAGE_APPEND_RESULT ? ACKNOWLEDGEMENT_LOSS : sim->net.loss;
 }
 
 void net_send(struct node *from, uint64_t member, const char *address, const struct message *message)
@@ -198,12 +211,13 @@ void net_send(struct node *from, uint64_t member, const char *address, const str
 	struct node *to = find(sim, member, address);
 	if (message->size > MESSAGE_SIZE_MAX)
 		world_break(&sim->world, "%s sends a message of %zu bytes", from->name, message->size);
+	early_check_sent(from, to, message);
 	if (to == NULL || to == from || from->original != NULL)
 		return;
 	narrow_check_sent(from, to, message);
 	if (net->links[from->index][to->index].cut)
 		return;
-	if (world_chance(&sim->world, net->loss)) {
+	if (world_chance(&sim->world, loss_of(sim, message))) {
 		sim_count(sim, FAULT_LOSS);
 		return;
 	}

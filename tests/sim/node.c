@@ -353,6 +353,7 @@ void node_after(struct node *node)
 	} else {
 		check_member(node);
 		coordinator_check_member(node);
+		early_check_member(node);
 		if (node->stopped) {
 			check_stopped(node);
 			check_dies(node);

@@ -12,6 +12,7 @@
 #include "service/service.h"
 #include "tests/disk/faulty.h"
 #include "tests/disk/memory.h"
+#include "tests/sim/features/early.h"
 #include "tests/sim/waits.h"
 
 struct sim;
@@ -88,7 +89,9 @@ struct node {
 	uint64_t logs_checked, base_checked; /* its applied entry and its base when its logs were last looked at */
 	uint64_t next_offset;                /* of the default log */
 	uint64_t acknowledged_us, committed_us; /* when an append that was given to it last was */
+	uint64_t repaired_us;                   /* when it last began to write a pack in place of lost records */
 	uint64_t durable; /* when it went down */
+	bool log_noted;   /* look_log_noted, then */
 	uint64_t first_entry; /* of its log then */
 	bool rotted;          /* its disk has, and is not whole again yet */
 	/* Its configuration when it died, and what it knew committed by it. */
@@ -98,6 +101,7 @@ struct node {
 	bool was_on_probation;
 	struct log_term *durable_terms;
 	size_t durable_term_count;
+	struct early_witness early;
 };
 
 void node_init(struct node *node, struct sim *sim, unsigned index);

@@ -144,6 +144,8 @@ void schedule_packs(struct node *node, uint64_t base)
 	struct sim *sim = node->sim;
 	const bool refills = look_refills(node->cluster), merges = look_merges(node->cluster);
 	sim->counts.events[base != 0 ? SIM_FETCHED : refills ? SIM_REPAIRED : merges ? SIM_MERGED : SIM_ARCHIVED]++;
+	if (refills && base == 0)
+		node->repaired_us = sim->world.now_us;
 	struct log_archive_stat stat;
 	log_archive_stat(look_log(node->cluster), &stat);
 	sim->counts.events[SIM_COMPRESSED] += stat.plain_bytes > stat.bytes;

@@ -72,7 +72,7 @@ static struct node *victim(struct sim *sim, bool *has_copies)
 static void note_loss(struct node *node, enum fault fault)
 {
 	sim_count(node->sim, fault);
-	node->overwritten = node_up(node) ? 0 : node->durable;
+	node->overwritten = node_up(node) || !node->log_noted ? 0 : node->durable;
 	schedule_mark_damaged(node, node_up(node) ? log_durable(look_log(node->cluster)) : node->durable);
 	node->rotted = node->lossy = true;
 }

@@ -156,6 +156,7 @@ static double seconds(void)
 }
 
 static const char *const event_names[SIM_EVENT_COUNT] = {[SIM_RAISED] = "raised",
+                                                         [SIM_EARLY] = "early",
                                                          [SIM_CREATED] = "created",
                                                          [SIM_REMOVED] = "removed",
                                                          [SIM_VOID] = "void",

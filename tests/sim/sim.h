@@ -33,6 +33,7 @@
 /* What must happen often enough for lives with many logs to prove something. */
 enum sim_event {
 	SIM_RAISED,    /* the cluster's level */
+	SIM_EARLY,     /* a leader has sent an early result */
 	SIM_CREATED,   /* a log */
 	SIM_REMOVED,   /* a log */
 	SIM_VOID,      /* a record was committed after its log's removal */

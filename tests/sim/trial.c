@@ -346,7 +346,7 @@ static bool await_goals(struct sim *sim)
 {
 	struct trial *trial = &sim->trial;
 	if (trial->stops)
-		goals_wait(sim, &sim->goals.health, 0, "not all members say ok");
+		goals_wait(sim, &sim->goals.health, goals_fetch_progress(sim), "not all members say ok");
 	if (trial->stops || trial->space.filling)
 		return false;
 	const bool commanded = await_commands(sim);

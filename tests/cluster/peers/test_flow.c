@@ -222,9 +222,9 @@ static void large_appends_do_not_wait_for_each_other(void **state)
 	assert_int_equal(slowest_append(0, 12, 1000000), ROUND_TRIP_MS);
 }
 
-static void a_steady_flow_at_a_follower_takes_little_more_than_two_round_trips(void **state)
+static void a_steady_flow_at_a_follower_takes_little_more_than_one_round_trip(void **state)
 {
-	assert_in_range(slowest_append(1, APPENDS, 100), 2 * ROUND_TRIP_MS, 2 * ROUND_TRIP_MS * 5 / 4);
+	assert_in_range(slowest_append(1, APPENDS, 100), ROUND_TRIP_MS, ROUND_TRIP_MS * 5 / 4);
 }
 
 int main(void)
@@ -236,7 +236,7 @@ int main(void)
 		several_test(an_append_at_the_leader_takes_one_round_trip),
 		several_test(so_does_each_of_more_appends_than_a_session_has_results),
 		several_test(large_appends_do_not_wait_for_each_other),
-		several_test(a_steady_flow_at_a_follower_takes_little_more_than_two_round_trips),
+		several_test(a_steady_flow_at_a_follower_takes_little_more_than_one_round_trip),
 	};
 	member_hush();
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -8,7 +8,7 @@
 
 #include <cmocka.h>
 
-#include "tests/cluster/several_fixture.h"
+#include "tests/cluster/keys/keyed.h"
 
 #define PATIENCE_MS ((uint64_t)REFRESH_ELECTIONS * CLUSTER_ELECTION_MS)
 
@@ -383,6 +383,53 @@ static void a_poller_is_paced_but_not_a_reader_of_new_records(void **state)
 	assert_int_equal(asked.end, 4);
 }
 
+static void key_read(struct service_read *read, void *arg)
+{
+	((struct asked *)arg)->answers++;
+}
+
+/* Reads a key at node 1, one read after the other, until one has to wait for the clock. Returns how many did not. */
+static uint64_t read_keys_until_paced(void)
+{
+	static struct asked asked;
+	for (uint64_t count = 0;; count++) {
+		asked = (struct asked){
+			.read = {.kind = SERVICE_KEY, .log = keyed_log, .key = TEXT("k"), .fresh = true}};
+		assert_int_equal(service_read(service_of(1), &asked.read, key_read, &asked), SERVICE_PENDING);
+		several_settle(&several);
+		const bool paced = asked.answers == 0;
+		several_pass(&several, paced ? REFRESH_GAP_MS : 0);
+		assert_int_equal(asked.answers, 1);
+		assert_int_equal(asked.read.status, 0);
+		service_read_end(service_of(1), &asked.read);
+		if (paced)
+			return count;
+	}
+}
+
+static void a_burst_of_reads_by_key_uses_the_rounds_that_nobody_has_used(void **state)
+{
+	static struct question asked;
+	const uint64_t burst_ms = (uint64_t)REFRESH_BURST * REFRESH_GAP_MS;
+	keyed_found(3);
+	keyed_put(0, "k", "v");
+	keyed_expect(1, "k", "v");
+	several_pass(&several, (uint64_t)2 * REFRESH_SAVED_MAX * REFRESH_GAP_MS);
+	/* Other reads leave them alone. */
+	const uint64_t before = rounds_at(1);
+	do {
+		ask(1, &asked);
+		several_settle(&several);
+	} while (asked.done);
+	assert_int_equal(rounds_at(1) - before, REFRESH_BURST);
+	several_pass(&several, REFRESH_GAP_MS);
+	assert_int_equal(read_keys_until_paced(), REFRESH_SAVED_MAX);
+	for (int i = 0; i < 100; i++)
+		assert_int_equal(read_keys_until_paced(), 0);
+	several_pass(&several, burst_ms + (uint64_t)100 * REFRESH_GAP_MS);
+	assert_int_equal(read_keys_until_paced(), REFRESH_BURST + 100);
+}
+
 /* ---- Announcements ---- */
 
 static void followers_hear_of_a_commit_at_once_and_once(void **state)
@@ -432,6 +479,7 @@ int main(void)
 		several_test(a_hung_disk_is_not_waited_for_to_the_end),
 		several_test(a_member_that_stops_answers_its_refreshes),
 		several_test(a_poller_is_paced_but_not_a_reader_of_new_records),
+		several_test(a_burst_of_reads_by_key_uses_the_rounds_that_nobody_has_used),
 		several_test(followers_hear_of_a_commit_at_once_and_once),
 		several_test(under_load_only_the_last_commit_is_announced),
 	};

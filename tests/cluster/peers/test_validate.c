@@ -347,6 +347,8 @@ static void fill(struct cluster *victim, struct message *message)
 		fill_other(victim, message);
 		break;
 	}
+	message->early = rarely();
+	message->durable = rarely() ? number(last) : 0;
 }
 
 /* The message as it comes out of the wire. False when nobody could send it so. */

@@ -25,6 +25,8 @@ static void encode_all(const struct message *message, unsigned char *unit, size_
 static struct message example(enum message_type type)
 {
 	struct message message = {.type = type, .term = 3, .cluster = UINT64_MAX - 4, .start = 5, .number = 1u << 20};
+	message.early = type == MESSAGE_RESULT;
+	message.durable = type == MESSAGE_ECHO_RESULT ? 47 : 0;
 	switch (type) {
 	case MESSAGE_VOTE:
 		message.vote = (struct message_vote){11, 12, true, false};
@@ -110,7 +112,7 @@ static void assert_raft_body_equal(const struct message *a, const struct message
 
 static void assert_body_equal(const struct message *a, const struct message *b)
 {
-	SAME(type), SAME(term), SAME(cluster), SAME(start), SAME(number);
+	SAME(type), SAME(term), SAME(cluster), SAME(start), SAME(number), SAME(early), SAME(durable);
 	switch (a->type) {
 	case MESSAGE_ECHO:
 	case MESSAGE_ECHO_RESULT:

@@ -135,7 +135,9 @@ static void take_slip(struct sim *sim, uint32_t id, uint64_t offset, const struc
 	sim->counts.events[succeeds && is_copy(slip, &job->slip) ? SIM_SLIP_COPIED : SIM_SLIP]++;
 	if (slip->failures > job->failures)
 		check_count_failure(sim, reader, job, slip->failures);
-	const uint64_t since_us = succeeds ? job->slip.since_us : job->failed_at.us;
+	/* The slip of a due time may be committed only after a wake, and after the attempt that followed has failed. */
+	const bool due = slip->cause == SERVICE_CAUSE_DUE || slip->cause == SERVICE_CAUSE_DUE_AT;
+	const uint64_t since_us = succeeds ? job->slip.since_us : due && slip->failures == 0 ? 0 : job->failed_at.us;
 	job->slip = *slip;
 	job->slip.since_us = since_us;
 	job->changed = sim->check.last;

@@ -288,6 +288,20 @@ static void count_excused(struct sim *sim, struct check_reader *reader, const st
 		shares_judge(sim, SHARE_DUE, true);
 }
 
+/* The newest leader says "no job" only when it has all that was acknowledged before the worker asked. */
+static void check_no_job(const struct worker *worker)
+{
+	struct sim *sim = worker->sim;
+	const struct cluster *cluster = worker->node->cluster;
+	const uint32_t log = sim->check.readers[worker->take.reader].log;
+	if (!look_leads(cluster) || look_term(cluster) != sim->check.entries[sim->check.last].term || check_lags(sim) ||
+	    look_logs_lost(cluster) || !check_reader_exists(sim, worker->take.reader))
+		return;
+	if (look_served(cluster, log).next_offset < worker->floor)
+		world_break(&sim->world, "%s has no job for reader %u, but lacks acknowledged records below %" PRIu64,
+		            worker->node->name, worker->take.reader, worker->floor);
+}
+
 void check_take(const struct worker *worker)
 {
 	struct sim *sim = worker->sim;
@@ -296,6 +310,8 @@ void check_take(const struct worker *worker)
 	check_member(worker->node);
 	if (take->status == -ECANCELED && take->attempt != 0)
 		check_cancelled(worker);
+	if (take->status == -ENODATA)
+		check_no_job(worker);
 	if (take->status != 0 || !check_reader_exists(sim, take->reader))
 		return;
 	if (!shares_judge(sim, SHARE_TAKE, check_lags(sim) || !is_current(worker))) {

@@ -284,7 +284,7 @@ static void fire_wake(void *arg, uint64_t token)
 	for (uint32_t id = 1; sim->schedule.calm && id < CHECK_READERS_MAX; id++)
 		if (check_reader_lags(sim, id, UINT32_MAX, sim->check.last))
 			wake_far(sim, id);
-	if (!sim->schedule.calm && !sim->schedule.hushed && any != 0)
+	if (features_on(sim, FEATURE_WAKE) && !sim->schedule.calm && !sim->schedule.hushed && any != 0)
 		wake_any(sim, any);
 	world_after(&sim->world, world_between(&sim->world, 1, 2 * SECOND_US), fire_wake, sim, token);
 }
@@ -292,8 +292,11 @@ static void fire_wake(void *arg, uint64_t token)
 void waiting_start(struct sim *sim)
 {
 	struct world *world = &sim->world;
+	const bool redrives_dates = features_on(sim, FEATURE_REDRIVE) && features_level(sim) >= SERVICE_AGENDA_LEVEL;
 	if (features_on(sim, FEATURE_LISTINGS))
 		world_after(world, SECOND_US, fire_listing, sim, 0);
 	if (features_on(sim, FEATURE_WAKE))
 		world_after(world, world_between(world, 0, sim->schedule.end_us / 2), fire_wake, sim, 0);
+	else if (redrives_dates && schedule_happens(sim, FAULT_CLOCK)) /* by a wrong clock they are years away */
+		world_after(world, sim->schedule.end_us, fire_wake, sim, 0);
 }

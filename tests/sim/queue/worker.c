@@ -80,6 +80,7 @@ static void ask(struct worker *worker, bool again)
 		                              .token = dice_next(&sim->world.dice) | 1,
 		                              .at_once = !sim->schedule.calm && world_chance(&sim->world, 100)};
 		worker->asked_us = sim->world.now_us;
+		worker->floor = sim->check.logs[sim->check.readers[take->reader].log].acknowledged;
 	}
 	worker->resumes = take->attempt != 0;
 	worker->word = (struct service_word){.kind = SERVICE_WORD_OK};

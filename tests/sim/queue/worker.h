@@ -18,6 +18,7 @@ struct worker {
 	struct node *node; /* where it has asked, in that life; NULL: nowhere */
 	uint64_t life;
 	uint64_t asked_us; /* for a new record */
+	uint64_t floor;    /* the end of what was acknowledged for the reader's log by then */
 	uint64_t busy_us;  /* when it got its record, or last said that it is working */
 	uint64_t pause_us; /* between its turns, on average */
 	uint64_t turn;     /* which of its events counts */
