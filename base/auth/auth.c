@@ -140,6 +140,14 @@ const char *auth_action_name(enum auth_action action)
 	return names[action];
 }
 
+/* Writes KIND:NAME. Each network request needs that, so it avoids the cost of snprintf. */
+static void join(char text[AUTH_TEXT_SIZE], const char *kind, const char *name)
+{
+	char *const rest = mempcpy(mempcpy(text, kind, strlen(kind)), ":", 1);
+	const size_t size = strnlen(name, AUTH_TEXT_SIZE - 1 - (size_t)(rest - text));
+	*(char *)mempcpy(rest, name, size) = '\0';
+}
+
 char *auth_text(const struct auth_principal *principal, char text[AUTH_TEXT_SIZE])
 {
 	static const char *const kinds[] = {
@@ -151,7 +159,7 @@ char *auth_text(const struct auth_principal *principal, char text[AUTH_TEXT_SIZE
 	else if (principal->name == NULL)
 		snprintf(text, AUTH_TEXT_SIZE, "user:%u", (unsigned)principal->uid);
 	else
-		snprintf(text, AUTH_TEXT_SIZE, "%s:%s", kinds[principal->kind], principal->name);
+		join(text, kinds[principal->kind], principal->name);
 	return text;
 }
 

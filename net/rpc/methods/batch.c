@@ -111,8 +111,8 @@ int batch_add(struct batch *batch, const Log__V1__ProduceRequest *request)
 	return 0;
 }
 
-int batch_append(const struct batch *batch, const struct gate_caller *caller, struct service_append *append,
-                 service_append_cb cb, void *arg)
+int batch_append(const struct batch *batch, const struct gate_caller *caller, const struct pool_user *user,
+                 struct service_append *append, service_append_cb cb, void *arg)
 {
 	struct service_id id;
 	if (batch->id_size > 0) {
@@ -128,7 +128,7 @@ int batch_append(const struct batch *batch, const struct gate_caller *caller, st
 	                                      .by_key = batch->by_key,
 	                                      .locks = {batch->locks[0], batch->locks[1]},
 	                                      .id = batch->id_size > 0 ? &id : NULL,
-	                                      .user = gate_user(caller)};
+	                                      .user = *user};
 	return service_append_to(caller->service, append, &target, &batch->records.batch, cb, arg);
 }
 

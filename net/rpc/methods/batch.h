@@ -58,8 +58,8 @@ bool batch_fits(const struct batch *batch, const Log__V1__ProduceRequest *reques
 /* Adds its records, which are copied. Errors as of service_builder_add, and -EINVAL for malformed attributes: none is added. */
 int batch_add(struct batch *batch, const Log__V1__ProduceRequest *request);
 /* Gives it to the service, as service_append_to does. What is in it stays. */
-int batch_append(const struct batch *batch, const struct gate_caller *caller, struct service_append *append,
-                 service_append_cb cb, void *arg);
+int batch_append(const struct batch *batch, const struct gate_caller *caller, const struct pool_user *user,
+                 struct service_append *append, service_append_cb cb, void *arg);
 /* Nothing is in it any more; and frees what it has. */
 void batch_clear(struct batch *batch);
 void batch_finish(struct batch *batch);

@@ -188,8 +188,9 @@ static void append(struct call *call)
 	if (!produce->span.context.sampled)
 		produce->span = trace_enter(&call->request.trace);
 	struct sent *sent = make_sent(call);
-	int rc = sent == NULL ? -ENOMEM
-	                      : batch_append(&produce->batch, &call->caller, &sent->append, on_appended, sent);
+	int rc = sent == NULL
+	                 ? -ENOMEM
+	                 : batch_append(&produce->batch, &call->caller, &call->user, &sent->append, on_appended, sent);
 	if (rc == -EAGAIN) {
 		recycler_free(sent, &call->rpc->recycler);
 		block(call);
