@@ -81,4 +81,4 @@ def catchup(table, millions, writers, write_size):
                             watch.end())
         windows(table, "afterwards", [load(leader, writers) for _ in range(2)],
                 " / ".join(f"{anonymous_mb(member):.0f}" for member in members))
-        table.note(f"p99 while it catches up: {meanwhile / before:.1f} times that while it was away (target 1.5)")
+        table.note(f"p99 while it catches up: {meanwhile / before:.1f} times that while it was away")

@@ -126,17 +126,16 @@ def under_load(on: bool, field: str, site: Site) -> float:
 def rows() -> Iterator[Row]:
     """All of them."""
     bind = functools.partial
-    yield Row("zstd-disk", "disk for log lines in packs; the records' bytes", "≤ 0.2", "", with_file, disk_ratio, None)
-    yield Row("zstd-grep", "`grep -c` on a compressed `stream`; `zstd -dc` of the same text piped to it", "≥ 1", "MB/s",
+    yield Row("zstd-disk", "disk for log lines in packs; the records' bytes", "", with_file, disk_ratio, None)
+    yield Row("zstd-grep", "`grep -c` on a compressed `stream`; `zstd -dc` of the same text piped to it", "MB/s",
               with_file, lambda site: grep(f"grep -c FATAL {site.path('stream')}", site),
               lambda site: grep(f"zstd -dc {site.text}.zst | grep -c FATAL", site))
     for key, command in ("read", "read 0.."), ("backup", "backup --log log -"):
-        yield Row(f"zstd-{key}", f"`clog {command}` of a compressed log; `zstd -dc` of the same text", "", "MB/s",
+        yield Row(f"zstd-{key}", f"`clog {command}` of a compressed log; `zstd -dc` of the same text", "MB/s",
                   with_file, bind(by_clog, command), lambda site: site.speed(f"zstd -dc {site.text}.zst > /dev/null"))
-    for key, what, target, unit, field in (("appends", "16 writers", "≥ 0.9", "records/s", "rates"),
-                                           ("p99", "their p99", "≤ 1.5", "ms", "lates")):
-        yield Row(f"zstd-{key}", f"{what} beside {LOAD_MB_S} MB/s of log lines, with compression; without", target,
-                  unit, on_and_off, bind(under_load, True, field), bind(under_load, False, field))
+    for key, what, unit, field in ("appends", "16 writers", "records/s", "rates"), ("p99", "their p99", "ms", "lates"):
+        yield Row(f"zstd-{key}", f"{what} beside {LOAD_MB_S} MB/s of log lines, with compression; without", unit,
+                  on_and_off, bind(under_load, True, field), bind(under_load, False, field))
 
 
 def packs(table: Any, gigabytes: float) -> None:

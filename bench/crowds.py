@@ -108,7 +108,7 @@ def elections(site: Site) -> float:
 
 def rows() -> Iterator[Row]:
     """All share one cluster."""
-    row = functools.partial(Row, target="≤ 0", unit="", setup=start, baseline=None, has_records=False, once=True)
+    row = functools.partial(Row, unit="", setup=start, baseline=None, has_records=False, once=True)
     for interface, name in INTERFACES.items():
         yield row(f"crowd-{interface}", f"failed first tries of {CLIENTS:,} clients of {name} that arrive together",
                   measure=functools.partial(failed_logins, interface))

@@ -11,7 +11,6 @@ from sites import Row, Site
 from waiting import is_well, leads
 
 IDS = 3_000_000
-MEMORY_MB, RESUME_S = 150, 3  # the targets
 FILL_CONNECTIONS, FILL_S = 4, 1800
 FIRST_ID = "first"
 
@@ -92,14 +91,14 @@ def rows() -> Iterator[Row]:
     bind = functools.partial
     for kind, what in ("grpc", "gRPC"), ("http", "HTTP POST"):
         for count in 1, 64:
-            yield Row(f"ids-{kind}-{count}", f"{what} with ids, {count} in flight; without", "≥ 0.85", "records/s",
+            yield Row(f"ids-{kind}-{count}", f"{what} with ids, {count} in flight; without", "records/s",
                       with_doors, bind(records_s, kind, count, "-once"), bind(records_s, kind, count, ""))
     for count in 1, 64:
-        yield Row(f"ids-mount-{count}", f"`once/ID`, {count} in flight; `append`, opened for each record", "≥ 0.85",
+        yield Row(f"ids-mount-{count}", f"`once/ID`, {count} in flight; `append`, opened for each record",
                   "records/s", with_doors, bind(by_mount, "once/RUN-#", count), bind(by_mount, "append", count))
-    for key, what, measure, limit, unit in (
-            ("memory", "the leader's additional memory", leader_mb, MEMORY_MB, "MB"),
-            ("reload", "a new leader's additional memory", new_leader_mb, MEMORY_MB, "MB"),
-            ("resume", "from an election to the next append with an id", resume_s, RESUME_S, "s")):
-        yield Row(f"ids-3m-{key}", f"{what}, with {IDS:,} ids in the window; {limit} {unit}", "≤ 1", unit, filled,
-                  measure, bind(lambda value, _site: value, limit), has_records=False)
+    for key, what, measure, unit in (
+            ("memory", "the leader's additional memory", leader_mb, "MB"),
+            ("reload", "a new leader's additional memory", new_leader_mb, "MB"),
+            ("resume", "from an election to the next append with an id", resume_s, "s")):
+        yield Row(f"ids-3m-{key}", f"{what}, with {IDS:,} ids in the window", unit, filled,
+                  measure, None, has_records=False)

@@ -17,7 +17,6 @@ from rpc import CALLS_MAX, RpcLoad
 
 LOG = "values"  # as in rpc_calls.c
 FEW_KEYS, MANY_KEYS = 1000, 1_000_000
-TARGETS = {("put", 1): 1.5, ("put", 64): 3, ("get", 1): 1, ("get", 64): 2}  # times etcd, by calls in flight
 OVERWRITTEN_SIZE, VALUE_SIZE, HISTORY = 5e9, 8192, "bytes=64MiB"
 WRITERS = 16  # beside the building of an index
 SETTLE_S, SAMPLE_S = 2, 0.1
@@ -45,14 +44,14 @@ def compact_s(member: Any) -> float:
 def beside_etcd(table: Any, seconds: float, turns: int) -> None:
     """Puts at the leaders, and gets at followers."""
     table.title(f"{FEW_KEYS:,} keys of {RECORD_SIZE} B by gRPC, three members", "what", "in flight", "clog, a second",
-                "p50 / p99 ms", "etcd, a second", "p50 / p99 ms", "ratio", "target")
+                "p50 / p99 ms", "etcd, a second", "p50 / p99 ms", "ratio")
     with tempfile.TemporaryDirectory() as folder, peers.etcd(folder) as others, compacted(3) as members:
         tls = members[0].client
         fill(members[0], RECORD_SIZE, FEW_KEYS, 2 * FEW_KEYS)
         say(program("rpc"), "etcd-fill", others[0].address, "-", RECORD_SIZE, CALLS_MAX, 1, FEW_KEYS, 2 * FEW_KEYS)
         sides = {"put": (("put", members[0].grpc, tls), ("etcd", others[0].address, "-")),
                  "get": (("get", members[1].grpc, tls), ("etcd-get", others[1].address, "-"))}
-        for (what, count), target in TARGETS.items():
+        for what, count in ("put", 1), ("put", 64), ("get", 1), ("get", 64):
             ours, theirs = RpcLoad(), RpcLoad()
             for _ in range(turns):
                 for load, side in zip((ours, theirs), sides[what]):
@@ -60,8 +59,7 @@ def beside_etcd(table: Any, seconds: float, turns: int) -> None:
             if not members[0].leads() or not peers.leads(others[0]):
                 raise AssertionError("there was an election during the measurement")
             table.row("put at the leader" if what == "put" else "linearizable get at a follower", count, ours.spread(),
-                      ours.times(), theirs.spread(), theirs.times(), f"{ours.rate() / theirs.rate():.2f}",
-                      f"≥ {target}")
+                      ours.times(), theirs.spread(), theirs.times(), f"{ours.rate() / theirs.rate():.2f}")
 
 
 def folder_mb(member: Any) -> float:
@@ -143,7 +141,7 @@ def restart(table: Any, what: str, member: Any, key_count: int) -> None:
 def index(table: Any, key_count: int) -> None:
     """One member, so that no other can take the appends while it builds its index."""
     table.title(f"a restart with {key_count:,} keys, one member, {WRITERS} puts in flight", "the values are",
-                "s until a key is read (≤ 5)", "the member's memory, MB (≤ 100)", "puts a second meanwhile",
+                "s until a key is read", "the member's memory, MB", "puts a second meanwhile",
                 "longest, ms", "puts a second afterwards", "longest, ms")
     with compacted(1) as (member,):
         fill(member, RECORD_SIZE, key_count, key_count + CALLS_MAX)

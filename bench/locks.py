@@ -111,12 +111,12 @@ def rows() -> Iterator[Row]:
     bind = functools.partial
     places = ("", "the leader", LEADER), ("-far", "a follower", FOLLOWER)
     for suffix, place, member in places:
-        yield Row(f"lock-free{suffix}", f"flock(2) and unlock of a free key at {place}; an append there", "≤ 1.2", "ms",
+        yield Row(f"lock-free{suffix}", f"flock(2) and unlock of a free key at {place}; an append there", "ms",
                   with_key, bind(free_ms, member), bind(append_ms, member), has_records=False)
     for suffix, place, member in places:
         yield Row(f"lock-waiter{suffix}", f"from an unlock at {place} to a waiter at another member; an append there",
-                  "≤ 2", "ms", with_key, bind(waiter_ms, member), bind(idle_append_ms, member), has_records=False)
-    yield Row("lock-command", "`flock KEY true` at the leader; `etcdctl lock NAME true` at etcd's", "", "ms",
+                  "ms", with_key, bind(waiter_ms, member), bind(idle_append_ms, member), has_records=False)
+    yield Row("lock-command", "`flock KEY true` at the leader; `etcdctl lock NAME true` at etcd's", "ms",
               beside_etcd, lambda site: command_ms(site, "flock", key(site.members[LEADER]), "true"),
               lambda site: command_ms(site, "etcdctl", "--endpoints", peers.etcd_leader(), "lock", "nightly", "true"),
               has_records=False)

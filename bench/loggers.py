@@ -75,12 +75,12 @@ def lines_s(logger: Logger, name: str, site: Site) -> float:
 
 def rows() -> Iterator[Row]:
     """They share one cluster."""
-    for key, what, logger, baseline, target in (
-            ("write", "one write(2) for each line", by_writes, "lines", "≥ 20"),
-            ("write-file", "one write(2) for each line", by_writes, LOCAL, ""),
-            ("python", "Python's `logging.FileHandler`", by_python, "lines", "≥ 10"),
-            ("python-file", "Python's `logging.FileHandler`", by_python, LOCAL, ""),
-            ("nginx", "nginx with `buffer=64k flush=1s`", by_nginx, LOCAL, "≥ 0.9")):
+    for key, what, logger, baseline in (
+            ("write", "one write(2) for each line", by_writes, "lines"),
+            ("write-file", "one write(2) for each line", by_writes, LOCAL),
+            ("python", "Python's `logging.FileHandler`", by_python, "lines"),
+            ("python-file", "Python's `logging.FileHandler`", by_python, LOCAL),
+            ("nginx", "nginx with `buffer=64k flush=1s`", by_nginx, LOCAL)):
         yield Row(f"buffered-{key}", f"{what} to `buffered`; to {'a local file' if baseline == LOCAL else '`lines`'}",
-                  target, "lines/s", Site.start, functools.partial(lines_s, logger, "buffered"),
+                  "lines/s", Site.start, functools.partial(lines_s, logger, "buffered"),
                   functools.partial(lines_s, logger, baseline))

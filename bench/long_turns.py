@@ -23,7 +23,6 @@ from crowds import http_request
 from members import mounts, read, shell, until
 from sites import Row, Site
 
-TURN_MS = 50  # the target
 QUIET_S, QUIET_NS = 0.2, 20_000_000  # The loop is quiet if it uses less processor time than that in such a period.
 WIDTH = 64  # connections that share the requests of a setup
 BATCH_RECORDS = 65_536
@@ -314,5 +313,5 @@ def rows() -> Iterator[Row]:
         ("keys", "a trim removes a million keys", removing_keys))
     shared, own = bind(start), bind(start)
     for key, what, load in loads:
-        yield Row(f"turn-{key}", f"the longest turn in ms while {what}", f"≤ {TURN_MS}", "",
+        yield Row(f"turn-{key}", f"the longest turn in ms while {what}", "",
                   own if key == "keys" else shared, bind(measure, load), None, has_records=False, once=True)

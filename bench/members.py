@@ -22,9 +22,9 @@ def program(name):
     return os.path.join(os.environ["BUILD"], *{"clog": ("cmd", "clog")}.get(name, ("bench", "bench_" + name)))
 
 
-def released_clogd(version):
-    """The path of a release's clogd, which is built from git with optimization when it is first needed."""
-    return released.build(version, optimized=True) + "/cmd/clogd"
+def clogd_of(name):
+    """The path of a clogd, given by a path or a release. That is built from git, with optimization, at first use."""
+    return released.build(name, optimized=True) + "/cmd/clogd" if name in released.RELEASES else os.path.realpath(name)
 
 
 def say(*command, seconds=300):

@@ -97,13 +97,12 @@ def beside(load: Callable[[Site], float], unit: str, site: Site) -> float:
 def rows() -> Iterator[Row]:
     """All share one cluster."""
     bind = functools.partial
-    readers: tuple[tuple[str, str, float, Callable[[Site], str]], ...] = (
-        ("grep", "`grep` on the leader's `stream`", 0.6,
-         lambda site: f"test $(grep -c ERROR {site.path('stream')}) = 0"),
-        ("cat", "`cat` of the leader's `stream`", 0.4, lambda site: f"cat {site.path('stream')} > /dev/null"),
-        ("backup", "`clog backup`", 0.4, backup), ("kafka", "kcat, which catches up", 0.4, kcat))
-    for key, what, target, script in readers:
-        yield Row(f"beside-{key}", f"one writer beside {what}; alone", f"≥ {target}", "records/s", start,
+    readers: tuple[tuple[str, str, Callable[[Site], str]], ...] = (
+        ("grep", "`grep` on the leader's `stream`", lambda site: f"test $(grep -c ERROR {site.path('stream')}) = 0"),
+        ("cat", "`cat` of the leader's `stream`", lambda site: f"cat {site.path('stream')} > /dev/null"),
+        ("backup", "`clog backup`", backup), ("kafka", "kcat, which catches up", kcat))
+    for key, what, script in readers:
+        yield Row(f"beside-{key}", f"one writer beside {what}; alone", "records/s", start,
                   bind(beside, bind(reader_mb_s, script), "MB/s"), alone, has_records=False)
-    yield Row("beside-crowd", f"one writer beside {RECONNECTING:,} reconnecting HTTPS clients; alone", "≥ 0.4",
+    yield Row("beside-crowd", f"one writer beside {RECONNECTING:,} reconnecting HTTPS clients; alone",
               "records/s", start, bind(beside, logins_s, "logins/s"), alone, has_records=False)

@@ -1,4 +1,4 @@
-"""Workers that take and acknowledge single records on three members, beside Redis streams and 0.4.0, in turns."""
+"""Workers that take and acknowledge single records on three members, beside Redis streams, in turns."""
 
 import functools
 import shutil
@@ -6,7 +6,7 @@ import tempfile
 from typing import Any, Iterator
 
 from appends import RECORD_SIZE, Load
-from members import cluster, program, released_clogd, say, shell
+from members import cluster, program, say, shell
 from peers import REDIS_PORT, PeerLoad, answers, redis
 from sites import Row, Site
 
@@ -45,18 +45,16 @@ def ways_at(members: list[Any]) -> dict[str, tuple[object, ...]]:
                                     ("take", members[1].path(take), WORKERS, 0))))
 
 
-def with_release(site: Site) -> None:
-    """The site's own cluster and one of 0.4.0, each at its highest level."""
-    for clogd in released_clogd("0.4.0"), site.clogd:
-        site.alone = site.members
-        leader = site.start(doors=True, clogd=clogd)
-        say(program("clog"), "--server", leader.grpc, "--tls", leader.client, "cluster", "raise")
-        fill(leader, site.seconds)
+def with_jobs(site: Site) -> None:
+    """A cluster at its highest level."""
+    leader = site.start(doors=True)
+    say(program("clog"), "--server", leader.grpc, "--tls", leader.client, "cluster", "raise")
+    fill(leader, site.seconds)
 
 
-def jobs_s(way: str, old: bool, site: Site) -> float:
+def jobs_s(way: str, site: Site) -> float:
     """One turn."""
-    load = WorkLoad(site.alone if old else site.members)
+    load = WorkLoad(site.members)
     load.turn(*ways_at(load.members)[way], seconds=site.seconds)
     return float(load.rate())
 
@@ -89,10 +87,10 @@ def with_redis(site: Site) -> None:
 def rows() -> Iterator[Row]:
     """While no job waits."""
     for key, way in WAYS.items():
-        yield Row(f"jobs-{key}", f"{WORKERS} workers, {way}; 0.4.0", "≥ 0.95", "records/s", with_release,
-                  functools.partial(jobs_s, way, False), functools.partial(jobs_s, way, True), has_records=False)
-    yield Row("jobs-redis", f"{WORKERS} workers, {WAYS['grpc-each']}; Redis streams", "≥ 1.2", "records/s", with_redis,
-              functools.partial(jobs_s, WAYS["grpc-each"], False), lambda site: redis_turn(PeerLoad(), site.seconds),
+        yield Row(f"jobs-{key}", f"{WORKERS} workers, {way}", "records/s", with_jobs, functools.partial(jobs_s, way),
+                  None, has_records=False)
+    yield Row("jobs-redis", f"{WORKERS} workers, {WAYS['grpc-each']}; Redis streams", "records/s", with_redis,
+              functools.partial(jobs_s, WAYS["grpc-each"]), lambda site: redis_turn(PeerLoad(), site.seconds),
               has_records=False)
 
 

@@ -25,7 +25,7 @@ class Site:
         self.queues: dict[int, Any] = {}
         self.device = self.net = ""
         self.remark = ""  # A measurement may leave one, to be printed beside its figure.
-        self.missed = False  # It may also declare the target missed, whatever the figure.
+        self.missed = False  # It may also declare the goal missed, whatever the figure.
 
     def scaled(self, count: int) -> int:
         """A count that a row names."""
@@ -55,8 +55,7 @@ class Row(NamedTuple):
 
     key: str
     what: str
-    target: str  # "≥ 2", "≤ 2" or ""
-    unit: str
+    unit: str  # of a rate, it ends in "/s". Of all other figures, less is better
     setup: Callable[[Site], object]
     measure: Callable[[Site], float]
     baseline: Callable[[Site], float] | None

@@ -1,8 +1,13 @@
-"""The speeds that clog aims for. Each row is a ratio to a baseline that is measured in turns with it."""
+"""The speeds that clog aims for, and the rows that guard the others.
+
+Most rows are a ratio to a baseline that is measured in turns with it. Only those in GOALS have a goal. All others guard
+against a loss: `bench/run --beside` compares them with another build.
+"""
 
 import contextlib
 import fnmatch
 import functools
+import math
 import os
 import statistics
 import subprocess
@@ -15,7 +20,7 @@ import consumers
 import crowds
 import disk
 import ids
-import key_writes
+import key_files
 import locks
 import loggers
 import logs
@@ -30,6 +35,18 @@ from appends import RECORD_SIZE, Load, make_lines
 from members import cpu_s, next_offset, program, read, say, shell
 from rpc import RpcLoad, load_by
 from sites import Row, Site
+
+GOALS = {
+    "beside-grep": "≥ 0.6", "beside-cat": "≥ 0.4",
+    "buffered-write": "≥ 20", "buffered-nginx": "≥ 0.9",
+    "net20-far": "≤ 1.2",
+    "read-awk": "≥ 2",
+    "ext4-mount-1": "≥ 2.5", "ext4-mount-64": "≥ 4",
+    "mount-1": "≥ 1.3", "mount-64": "≥ 3",
+    "grpc-1": "≥ 1.15", "grpc-64": "≥ 3.5", "http-64": "≥ 2",
+    "bulk-cat": "≥ 0.7",
+}
+LOSS = 0.05  # A row has lost if it is worse than the other build in every turn, and by this much in the median.
 
 BULK_WRITERS, BULK_SIZE = 16, 64 << 10
 PARTITIONS, CONSUMED = 1000, 2_000_000
@@ -166,6 +183,12 @@ def grep_parts(site: Site) -> float:
 def cat_stream(site: Site) -> float:
     """At the leader."""
     return cached_speed(site, site.path("stream"), f"cat {site.path('stream')} > /dev/null")
+
+
+def by_tool(tool: str, piped: bool, site: Site) -> float:
+    """A program that reads a few KiB at a time, from a pipe or from `stream` itself."""
+    path = site.path("stream")
+    return cached_speed(site, path, f"cat {path} | {tool}" if piped else f"{tool} < {path}")
 
 
 def by_clog(command: str, local: bool, site: Site) -> float:
@@ -305,58 +328,58 @@ def link_mbit_s(site: Site) -> float:
 def rows() -> Iterator[Row]:
     """All of them."""
     bind = functools.partial
-    for kind, what, targets in (("mount", "the mount", (1.3, 3, 3.3)), ("grpc", "gRPC Produce", (1.15, 3.5, 5)),
-                                ("http", "HTTP POST", (1.3, 2, 2))):
-        for count, target in zip((1, 64, 256), targets):
-            yield Row(f"{kind}-{count}", f"{what}, {count} in flight; Redis", f"≥ {target}", "records/s", beside_redis,
+    kinds = ("mount", "the mount"), ("grpc", "gRPC Produce"), ("http", "HTTP POST")
+    for kind, what in kinds:
+        for count in 1, 64, 256:
+            yield Row(f"{kind}-{count}", f"{what}, {count} in flight; Redis", "records/s", beside_redis,
                       bind(records_s, kind, count), bind(records_s, "redis", count))
     for count in 1, 64, 256:
-        yield Row(f"http-tls-{count}", f"HTTP POST, {count} in flight; Redis with TLS for clients", "", "records/s",
+        yield Row(f"http-tls-{count}", f"HTTP POST, {count} in flight; Redis with TLS for clients", "records/s",
                   beside_redis, bind(records_s, "http", count), bind(redis_tls_s, count))
     for filesystem, name in ("ext4", "ext4 with its journal"), ("xfs", "XFS"):
         on_it = bind(on_loop_device, filesystem)
-        for kind, what, goals in (("mount", "the mount", (2.5, 3)), ("grpc", "gRPC Produce", (2, 3.5)),
-                                  ("http", "HTTP POST", (1.3, 2))):
-            for count, target in zip((1, 64), goals):
+        for kind, what in kinds:
+            for count in 1, 64:
                 yield Row(f"{filesystem}-{kind}-{count}", f"{what} on {name}, {count} in flight; Redis there",
-                          f"≥ {target}", "records/s", on_it, bind(records_s, kind, count),
-                          bind(records_s, "redis", count))
-    for kind, what, target in ("mount", "the mount", 0.8), ("grpc", "gRPC Produce", 0.7):
-        yield Row(f"tmpfs-{kind}", f"{what} on tmpfs, 1 in flight; Redis there", f"≥ {target}", "records/s",
-                  in_memory, bind(records_s, kind, 1), bind(records_s, "redis", 1))
-    ways = (("cat", "`cat` of 1 KiB lines into `lines`", by_cat, 0.7),
-            ("64k", "16 writers of 64 KiB", by_writers, 0.7))
-    for key, what, write, target in ways:  # a cluster for each, which halves the disk space
-        yield Row(f"bulk-{key}", f"{what}; three plain synced copies", f"≥ {target}", "MB/s", bind(for_bulk), write,
-                  three_copies)
-    for key, what, write, _ in ways:
-        yield Row(f"bytes-{key}", f"bytes to each member's disk for {what}; the records' bytes", "≤ 1.15", "",
+                          "records/s", on_it, bind(records_s, kind, count), bind(records_s, "redis", count))
+    for kind, what in kinds[:2]:
+        yield Row(f"tmpfs-{kind}", f"{what} on tmpfs, 1 in flight; Redis there", "records/s", in_memory,
+                  bind(records_s, kind, 1), bind(records_s, "redis", 1))
+    ways = ("cat", "`cat` of 1 KiB lines into `lines`", by_cat), ("64k", "16 writers of 64 KiB", by_writers)
+    for key, what, write in ways:  # a cluster for each, which halves the disk space
+        yield Row(f"bulk-{key}", f"{what}; three plain synced copies", "MB/s", bind(for_bulk), write, three_copies)
+    for key, what, write in ways:
+        yield Row(f"bytes-{key}", f"bytes to each member's disk for {what}; the records' bytes", "",
                   bind(on_own_disk), bind(amplification, write), None)
-    yield Row("read-grep", "`grep -c` on `stream`; on a cached plain file", "≥ 0.6", "MB/s", filled,
+    yield Row("read-grep", "`grep -c` on `stream`; on a cached plain file", "MB/s", filled,
               lambda site: grep(site, site.path("stream")), lambda site: grep(site, site.text))
-    yield Row("read-parts", "`grep -c` on full `parts/` for the second time; on a cached plain file", "≥ 0.8", "MB/s",
+    yield Row("read-parts", "`grep -c` on full `parts/` for the second time; on a cached plain file", "MB/s",
               filled, grep_parts, lambda site: grep(site, site.text))
-    for key, command, far, near in ("read-clog", "read 0..", 0.35, 0.7), ("read-backup", "backup -", 0.3, 0.6):
-        for suffix, way, least in ("", "over TLS", far), ("-local", "on the member's machine", near):
-            yield Row(key + suffix, f"`clog {command}` {way}; `cat stream`", f"≥ {least}", "MB/s", filled,
+    for key, tool in (("awk", "mawk 'END { exit NR == 0 }'"), ("sed", "sed -n '$p' > /dev/null"),
+                      ("python", "/usr/bin/python3 -c 'for line in open(0): pass'")):
+        yield Row(f"read-{key}", f"{key} on a pipe from `cat stream`; on `stream` itself", "MB/s", filled,
+                  bind(by_tool, tool, True), bind(by_tool, tool, False))
+    for key, command in ("read-clog", "read 0.."), ("read-backup", "backup -"):
+        for suffix, way in ("", "over TLS"), ("-local", "on the member's machine"):
+            yield Row(key + suffix, f"`clog {command}` {way}; `cat stream`", "MB/s", filled,
                       bind(by_clog, command, bool(suffix)), cat_stream)
     for piece in 128, 1024:
         yield Row(f"logs-{piece}k", f"one of 100 interleaved logs, by reads of {piece} KiB; a log that is alone",
-                  "≥ 0.6", "MB/s", interleaved, bind(each_log, piece << 10), bind(each_share, piece << 10))
-    yield Row("follow", "from write(2) to `follow` on another member; the append", "≤ 2", "ms",
+                  "MB/s", interleaved, bind(each_log, piece << 10), bind(each_share, piece << 10))
+    yield Row("follow", "from write(2) to `follow` on another member; the append", "ms",
               lambda site: site.start(tls=False), bind(until_seen, True), bind(until_seen, False))
     for key, stream, setup, kafka, grpc in (("produce", "ProduceStream", with_topics, kafka_produce, grpc_produce),
                                             ("consume", "ConsumeStream", with_records, kafka_consume, grpc_consume)):
-        yield Row(f"kafka-{key}", f"Kafka's protocol, {key}; gRPC's {stream}", "≥ 1", "records/s", setup,
+        yield Row(f"kafka-{key}", f"Kafka's protocol, {key}; gRPC's {stream}", "records/s", setup,
                   bind(kafka, 1), grpc)
-        yield Row(f"kafka-{key}-1000", "the same with 1,000 partitions; with one", "≥ 0.8", "records/s", setup,
+        yield Row(f"kafka-{key}-1000", "the same with 1,000 partitions; with one", "records/s", setup,
                   bind(kafka, PARTITIONS), bind(kafka, 1))
-    yield Row("librdkafka", "librdkafka producing into 1,000 partitions; into one", "", "records/s", bind(with_topics),
+    yield Row("librdkafka", "librdkafka producing into 1,000 partitions; into one", "records/s", bind(with_topics),
               bind(by_librdkafka, PARTITIONS), bind(by_librdkafka, 1))
     yield from ids.rows()
     yield from loggers.rows()
     yield from locks.rows()
-    yield from key_writes.rows()
+    yield from key_files.rows()
     yield from queues.rows()
     yield from waiting.rows()
     yield from consumers.rows()
@@ -367,17 +390,17 @@ def rows() -> Iterator[Row]:
     for ms in 1, 20:
         for count in 1, 64, 256:
             yield Row(f"net{ms}-{count}", f"an append with {ms} ms between members, {count} writing; a round trip",
-                      "≤ 1.2" if ms == 20 else "", "ms", apart(ms), bind(append_ms, 0, count),
+                      "ms", apart(ms), bind(append_ms, 0, count),
                       lambda site: network.round_trip_ms(site.net))
-        yield Row(f"net{ms}-far", "the same at a follower, 64 writing; a round trip", "", "ms", apart(ms),
+        yield Row(f"net{ms}-far", "the same at a follower, 64 writing; a round trip", "ms", apart(ms),
                   bind(append_ms, 1, 64), lambda site: network.round_trip_ms(site.net))
         yield Row(f"net{ms}-bulk", f"{LINK_WRITERS} writers of 64 KiB with {ms} ms between members; the link's rate",
-                  "≥ 0.9", "Mbit/s", apart(ms), link_mbit_s, lambda _site: LINK_MBIT_S)
+                  "Mbit/s", apart(ms), link_mbit_s, lambda _site: LINK_MBIT_S)
     for count, what in (1, "a lone member"), (3, "the leader and between members"):
-        yield Row(f"net20-lines-{count}", f"`clog append --lines` with 20 ms to {what}; the link's rate", "≥ 0.8",
+        yield Row(f"net20-lines-{count}", f"`clog append --lines` with 20 ms to {what}; the link's rate",
                   "Mbit/s", bind(with_far_client, count), lines_mbit_s, lambda _site: LINK_MBIT_S)
     yield Row("net-slow", f"`cat` into `lines` with 20 ms and {SLOW_MBIT_S} Mbit/s between members; the link's rate",
-              "", "Mbit/s", on_slow_link, lambda site: 8 * by_cat(site), lambda _site: SLOW_MBIT_S)
+              "Mbit/s", on_slow_link, lambda site: 8 * by_cat(site), lambda _site: SLOW_MBIT_S)
 
 
 def chosen(patterns: list[str]) -> list[Row]:
@@ -394,6 +417,7 @@ class Turns:
         self.bases: list[float] = []
         self.remarks: list[tuple[str, bool]] = []
         self.cpu_s, self.records = 0.0, 0
+        self.error = ""
 
     def measure(self) -> None:
         """clog's half of a turn."""
@@ -413,21 +437,50 @@ class Turns:
         """The ratio is the median of the turns' ratios, and the figures beside it are those of the same turn."""
         ratios = [value / base for value, base in zip(self.values, self.bases)]
         turn = ratios.index(statistics.median_low(ratios))
-        ratio, target = round(ratios[turn], 2), self.row.target
+        ratio, goal = round(ratios[turn], 2), GOALS.get(self.row.key, "")
         remark, missed = self.remarks[turn]
-        missed |= bool(target) and (ratio < float(target[2:]) if target[0] == "≥" else ratio > float(target[2:]))
-        figures = " / ".join(f"{figure:,.{0 if figure >= 100 else 2}f}"
-                             for figure in (self.values[turn], self.bases[turn]))
-        spread = "" if self.row.once else f" ({min(ratios):.2f} to {max(ratios):.2f})"
-        return ["; ".join(filter(None, (self.row.baseline and f"{figures} {self.row.unit}", remark))),
-                f"**{ratio:.2f}**{spread}", target + (", missed" if missed else ""),
+        missed = bool(goal) and (missed or (ratio < float(goal[2:]) if goal[0] == "≥" else ratio > float(goal[2:])))
+        figures = f"{rounded(self.values[turn])} / {rounded(self.bases[turn])}"
+        return ["; ".join(filter(None, (f"{figures} {self.row.unit}" if self.row.baseline else self.row.unit, remark))),
+                spread(ratios), goal + (", missed" if missed else ""),
                 f"{self.cpu_s / self.records * 1e6:,.2f}" if self.records and self.row.has_records else ""]
+
+    def times(self, other: "Turns") -> str:
+        """This build's figure as a multiple of another's, turn by turn. A single turn proves no loss."""
+        ratios = [own / theirs if theirs else math.inf if own else 1 for own, theirs in zip(self.values, other.values)]
+        losses = [1 - ratio if self.row.unit.endswith("/s") else ratio - 1 for ratio in ratios]
+        lost = len(losses) > 1 and min(losses) > 0 and statistics.median_low(losses) >= LOSS
+        return spread(ratios) + (", lost" if lost else "")
+
+
+def rounded(figure: float) -> str:
+    """Large ones need no decimals."""
+    return f"{figure:,.{0 if figure >= 100 else 2}f}"
+
+
+def spread(figures: list[float]) -> str:
+    """The median, and the range if there is one."""
+    bounds = f" ({rounded(min(figures))} to {rounded(max(figures))})" if len(figures) > 1 else ""
+    return f"**{rounded(statistics.median_low(figures))}**{bounds}"
+
+
+def take_turns(results: list[Turns], turns: int) -> None:
+    """Every other turn goes backwards. A build that fails takes no further part."""
+    steps = [(result, step) for result in results for step in (result.measure, result.baseline)]
+    for turn in range(turns):
+        for result, step in steps[::-1] if turn % 2 else steps:
+            try:
+                if not result.error:
+                    step()
+            except (AssertionError, OSError, ValueError, subprocess.SubprocessError) as error:
+                result.error = str(error) or type(error).__name__
 
 
 def targets(table: Any, wanted: list[Row], builds: list[str], seconds: float, turns: int, scale: float) -> None:
     """Measures each row on each of these clogd programs."""
-    table.title(f"targets: the median of {turns} turns, with the least and the most", "row", "what; its baseline",
-                "clog / baseline", "ratio", "target", "CPU µs a record")
+    table.title(f"the median of {turns} turns, with the least and the most", "row", "what; its baseline",
+                "clog / baseline", "ratio", "goal", "CPU µs a record",
+                *["this build / that one"] * (len(builds) > 1))
     failed = []
     with contextlib.ExitStack() as stack:
         setup, sites = None, []
@@ -438,15 +491,14 @@ def targets(table: Any, wanted: list[Row], builds: list[str], seconds: float, tu
                 for site in sites:
                     row.setup(site)
             results = [Turns(row, site) for site in sites]
-            steps = [step for result in results for step in (result.measure, result.baseline)]
-            try:
-                for turn in range(1 if row.once else turns):
-                    for step in steps[::-1] if turn % 2 else steps:
-                        step()
-            except (AssertionError, OSError, ValueError, subprocess.SubprocessError) as error:
-                failed.append(f"{row.key} failed: {error}")
+            take_turns(results, 1 if row.once else turns)
+            own, *others = results
+            if own.error:
+                failed.append(f"{row.key} failed: {own.error}")
                 continue
-            for result in results:
-                table.row(f"`{row.key}`", row.what if result is results[0] else result.site.clogd, *result.cells())
+            table.row(f"`{row.key}`", row.what, *own.cells(), *[""] * bool(others))
+            for other in others:  # an old release may lack the feature
+                cells = [f"failed: {other.error}", *[""] * 4] if other.error else [*other.cells(), own.times(other)]
+                table.row(f"`{row.key}`", other.site.clogd, *cells)
     if failed:
         raise SystemExit("\n".join(failed))

@@ -19,7 +19,6 @@ from sites import Row, Site
 
 LARGE, SMALL, NONE = 1_000_000, 100_000, 0
 NAMES = {LARGE: "1m", SMALL: "100k"}
-MEMORY_MB, RESUME_S = 64, 2  # the targets
 FILL_WORKERS, FILL_S = 1024, 1800
 JOBS_A_SECOND = 40_000  # of a turn
 DAY_S = 86_400
@@ -186,17 +185,17 @@ def rows() -> Iterator[Row]:
         sizes = [(waiting, f"waiting-{kind}-{name}", f"{waiting:,} jobs {wait}") for waiting, name in NAMES.items()]
         for waiting, key, jobs in sizes:
             for suffix, log, whose in ("", "log", "the reader's other jobs"), ("-other", "other", "another log's jobs"):
-                yield row(key + suffix, f"{whose} while {jobs}; while none waits", "≥ 0.9", "records/s",
+                yield row(key + suffix, f"{whose} while {jobs}; while none waits", "records/s",
                           measure=bind(jobs_s, waiting, log), baseline=bind(jobs_s, NONE, log))
-        for suffix, what, measure, limit, unit in (
-                ("memory", "the leader's additional memory", leader_mb, MEMORY_MB, "MB"),
-                ("reload", "a new leader's additional memory", new_leader_mb, MEMORY_MB, "MB"),
-                ("resume", "from an election to the reader's next job", resume_s, RESUME_S, "s")):
+        for suffix, what, measure, unit in (
+                ("memory", "the leader's additional memory", leader_mb, "MB"),
+                ("reload", "a new leader's additional memory", new_leader_mb, "MB"),
+                ("resume", "from an election to the reader's next job", resume_s, "s")):
             for waiting, key, jobs in sizes:
-                yield row(f"{key}-{suffix}", f"{what} while {jobs}; {limit} {unit}", "≤ 1", unit,
-                          measure=bind(measure, waiting), baseline=bind(lambda value, _site: value, limit))
+                yield row(f"{key}-{suffix}", f"{what} while {jobs}", unit,
+                          measure=bind(measure, waiting), baseline=None)
             if measure is not leader_mb:
-                yield row(f"waiting-{kind}-{suffix}-growth", f"{what} with {LARGE:,}; with {SMALL:,}", "≤ 12", unit,
+                yield row(f"waiting-{kind}-{suffix}-growth", f"{what} with {LARGE:,}; with {SMALL:,}", unit,
                           measure=bind(measure, LARGE), baseline=bind(measure, SMALL))
         yield row(f"waiting-{kind}-1m-crash", f"the same time after the leader's crash while {LARGE:,} jobs {wait}; "
-                  "while none waits", "≤ 1.1", "s", measure=bind(crash_s, LARGE), baseline=bind(crash_s, NONE))
+                  "while none waits", "s", measure=bind(crash_s, LARGE), baseline=bind(crash_s, NONE))

@@ -18,7 +18,7 @@ LIMITS = {
         "name of a log": "SERVICE_LOG_NAME_SIZE-1",
         "time for an append": "CLUSTER_DEADLINE_MS",
         "time that a read": "REFRESH_ELECTIONS CLIENT_REFRESH_MS",
-        "a member's requests": "REFRESH_BURST 1000/REFRESH_GAP_MS",
+        "a member's requests": "REFRESH_BURST 1000/REFRESH_GAP_MS REFRESH_SAVED_MAX",
     },
     "Keys": {
         "[indexed]": "SERVICE_KEYS_MAX SERVICE_KEYS_SIZE_MAX INDEX_RESERVE_SIZE",

@@ -1,4 +1,4 @@
-"""Writes of keys through the leader's mount, beside 0.4.0, whose opens did less."""
+"""Keys as files: writes through the leader's mount, and reads through a follower's."""
 
 import contextlib
 import functools
@@ -9,18 +9,19 @@ from concurrent.futures import ThreadPoolExecutor
 from typing import Callable, Iterator
 
 from appends import RECORD_SIZE
-from members import read, released_clogd, shell
+from members import cpu_s, read, shell
 from sites import Row, Site
 
 THREADS = 4
+BURST = 10_000
+REST_S = 10  # in which a member saves as many confirmations as a burst needs
+POLL_S = 20  # after which a loop has used up all that were saved
 numbers = itertools.count()
 
 
-def with_release(site: Site) -> None:
-    """The site's own cluster and one of 0.4.0, each with a key."""
-    for clogd in released_clogd("0.4.0"), site.clogd:
-        site.alone = site.members
-        shell(f"cd {site.start(clogd=clogd).mount}; mkdir cfg; echo 1 > cfg/compact; echo x > cfg/keys/key")
+def with_key(site: Site) -> None:
+    """A compacted log with one key."""
+    shell(f"cd {site.start().mount}; mkdir cfg; echo 1 > cfg/compact; echo x > cfg/keys/key")
 
 
 def write(folder: str, seconds: float, exclusive: bool = False) -> None:
@@ -51,21 +52,46 @@ def beside_reader(folder: str, seconds: float) -> None:
         write(folder, seconds)
 
 
-def writes_s(way: Callable[[str, float], None], old: bool, site: Site) -> float:
+def writes_s(way: Callable[[str, float], None], site: Site) -> float:
     """One turn. It counts the records, since a shell ignores failed commits."""
-    leader = (site.alone if old else site.members)[0]
+    leader = site.members[0]
     before, begin = int(read(leader.path("cfg/next"))), time.monotonic()
     way(leader.path("cfg/keys"), site.seconds)
     return (int(read(leader.path("cfg/next"))) - before) / (time.monotonic() - begin)
 
 
+def burst_s(site: Site) -> float:
+    """Reads a second, one after the other, while nothing commits."""
+    path, count = site.members[1].path("cfg/keys/key"), site.scaled(BURST)
+    time.sleep(REST_S * site.scale)
+    begin = time.monotonic()
+    for _ in range(count):
+        read(path)
+    return count / (time.monotonic() - begin)
+
+
+def polling_cores(site: Site) -> float:
+    """The processors that all members spend on a loop that reads a key for ever."""
+    def poll(seconds: float) -> float:
+        before, begin, count = cpu_s(site.members), time.monotonic(), 0
+        while time.monotonic() < begin + seconds:
+            read(site.members[1].path("cfg/keys/key"))
+            count += 1
+        site.remark = f"{count / seconds:,.0f} reads a second"
+        return float(cpu_s(site.members) - before) / (time.monotonic() - begin)
+    poll(POLL_S * site.scale)
+    return poll(5 * site.seconds)
+
+
 def rows() -> Iterator[Row]:
-    """One for each way."""
+    """One for each way to write, and two for reads."""
     ways: list[tuple[str, str, Callable[[str, float], None]]] = [
         ("echo", "`echo > key` in a loop", by_echo),
         ("excl", "new keys with O_EXCL", functools.partial(write, exclusive=True)),
         ("threads", f"{THREADS} threads replace one key", by_threads),
         ("reader", "one thread replaces a key that a loop reads", beside_reader)]
     for key, what, way in ways:
-        yield Row(f"key-{key}", f"{what}; 0.4.0", "≥ 0.9", "writes/s", with_release,
-                  functools.partial(writes_s, way, False), functools.partial(writes_s, way, True), has_records=False)
+        yield Row(f"key-{key}", what, "writes/s", with_key, functools.partial(writes_s, way), None, has_records=False)
+    yield Row("key-burst", f"{BURST:,} reads of a key in a row", "reads/s", with_key, burst_s, None, has_records=False)
+    yield Row("key-poll", "the members' processors under an endless loop of such reads", "cores", with_key,
+              polling_cores, None, once=True, has_records=False)
