@@ -46,9 +46,12 @@ void append_doubts_forget(struct cluster *cluster)
 
 void append_answer_early(struct cluster *cluster, const struct batch *batch)
 {
-	if (batch->takes_early && place_result_size(batch) <= EARLY_DATA_SIZE_MAX &&
-	    early_open(cluster, batch->origin, batch->entry))
-		place_answer(cluster, batch, 0, true);
+	if (!batch->takes_early || place_result_size(batch) > EARLY_DATA_SIZE_MAX ||
+	    !early_open(cluster, batch->origin, batch->entry))
+		return;
+	place_answer(cluster, batch, 0, true);
+	if (batch->traced != NULL)
+		batch->traced->early_ns = batch->written_ns;
 }
 
 void append_written(struct cluster *cluster)

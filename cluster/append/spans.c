@@ -100,12 +100,13 @@ static void answer_origin(const struct cluster *cluster, const struct batch *bat
                           uint64_t now_ns)
 {
 	const struct spans_origin *const origin = batch->traced;
+	const uint64_t ended_ns = status == 0 && origin->early_ns != 0 ? origin->early_ns : now_ns;
 	for (size_t i = 0; i < origin->count; i++) {
 		const struct trace_scope scope = trace_under(&origin->contexts[i], origin->begun_ns);
-		add_parts(batch, &scope.context, origin->begun_ns, round, status, now_ns);
+		add_parts(batch, &scope.context, origin->begun_ns, round, status, ended_ns);
 		trace_add(
 			&(struct trace_span){.scope = scope,
-		                             .ended_ns = now_ns,
+		                             .ended_ns = ended_ns,
 		                             .kind = TRACE_SERVER,
 		                             .name = "append",
 		                             .attributes = {TRACE_TEXT("clog.member", name_of(cluster, batch->origin))},

@@ -33,6 +33,7 @@ struct rounds {
 /* The trace contexts that came with a forwarded batch. The leader's spans for its appends are their children. */
 struct spans_origin {
 	uint64_t begun_ns; /* when the batch arrived */
+	uint64_t early_ns; /* when it got an early result (core/early.h), which ends its spans; 0: it got none */
 	size_t count;
 	struct trace_context contexts[];
 };
