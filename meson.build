@@ -10,6 +10,8 @@ add_project_arguments('-D_GNU_SOURCE', '-DCLOG_VERSION="@0@"'.format(meson.proje
 add_project_arguments(cc.get_supported_arguments(
   '-Wshadow', '-Wvla', '-Wstrict-prototypes', '-Wmissing-prototypes', '-Wold-style-definition', '-Wundef',
   '-Wwrite-strings', '-Wpointer-arith', '-Wformat=2', '-Wimplicit-fallthrough', '-Wnull-dereference',
+  # A switch without a default must name every value, so that a new command does not compile until it is handled.
+  '-Werror=switch',
   '-Wno-missing-field-initializers', '-Wno-unused-parameter',
   '-fstack-protector-strong', '-fstack-clash-protection', '-fcf-protection', '-fno-strict-aliasing',
   '-fno-common'), language: 'c')

@@ -83,15 +83,17 @@ static void await(unsigned count)
 		uv_run(uv_default_loop(), UV_RUN_ONCE);
 }
 
-static void on_ready(void *arg, int status, const char *sentence)
+static void on_ready(void *arg, int status, const struct clog_error *cause)
 {
-	check(status, sentence);
+	check(status, status != 0 ? cause->text : NULL);
 	awaited--;
 }
 
 static void on_found(struct service_command *command, void *arg)
 {
-	on_ready(arg, command->status, "readers");
+	(void)arg;
+	check(command->status, "readers");
+	awaited--;
 }
 
 static void on_read(struct service_read *read, void *arg)

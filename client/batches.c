@@ -273,10 +273,10 @@ static void done(struct task *task, int status);
 static const struct task_kind *kind_of(const struct batch *batch)
 {
 	static const struct task_kind kinds[] = {KIND("Produce", NULL),
-	                                         KIND("ProduceTo", CLIENT_ONE_LOG),
+	                                         KIND("ProduceTo", SERVICE_FEATURE_LOGS),
 	                                         KIND("ProduceAttributed", "keys and headers"),
-	                                         KIND("ProduceByKey", CLIENT_NO_COMPACTION),
-	                                         KIND("ProduceFenced", CLIENT_NO_LOCKS),
+	                                         KIND("ProduceByKey", SERVICE_FEATURE_KEYS),
+	                                         KIND("ProduceFenced", SERVICE_FEATURE_LOCKS),
 	                                         KIND("ProduceFenced", "due times"),
 	                                         KIND("ProduceOnce", "append ids")};
 	if (batch->has_id)

@@ -73,7 +73,7 @@ static void prepare(struct task *task)
 static void ask(struct client *client, struct claim *claim)
 {
 	static const struct task_kind kind = {.exchange = {.path = "/clog.v1.Clog/HoldReader",
-	                                                   .older = CLIENT_ONE_LOG,
+	                                                   .older = SERVICE_FEATURE_LOGS,
 	                                                   .answer_size_max = ANSWER_SIZE_MAX,
 	                                                   .ended = task_ended},
 	                                      .leader = true,

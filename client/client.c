@@ -33,12 +33,17 @@ int client_task_refusal(const struct client *client, const struct pool_user *use
 	return pool_allows(&client->task_pool, user, 1) ? 0 : pool_refuse(&client->task_pool, user);
 }
 
+void client_blame(struct client *client, const struct server *server, const struct clog_error *cause)
+{
+	clog_error_wrap(&client->cause, cause, "%s%s%s", server != NULL ? server->address : "",
+	                server != NULL ? ": " : "", cause->text);
+}
+
 void client_say(struct client *client, const struct server *server, const char *sentence)
 {
-	if (server != NULL)
-		snprintf(client->sentence, sizeof client->sentence, "%s: %s", server->address, sentence);
-	else
-		snprintf(client->sentence, sizeof client->sentence, "%s", sentence);
+	struct clog_error cause;
+	clog_error_set(&cause, 0, "%s", sentence);
+	client_blame(client, server, &cause);
 }
 
 uint64_t client_wait(struct client *client, uint64_t *wait_ms, uint64_t least_ms, uint64_t most_ms)
@@ -55,10 +60,10 @@ uint64_t client_wait(struct client *client, uint64_t *wait_ms, uint64_t least_ms
 
 static void tell_ready(struct client *client, int status)
 {
-	void (*ready)(void *arg, int status, const char *sentence) = client->ready;
+	void (*ready)(void *arg, int status, const struct clog_error *cause) = client->ready;
 	client->ready = NULL;
 	if (ready != NULL)
-		ready(client->ready_arg, status, status == 0 ? NULL : client_sentence(client));
+		ready(client->ready_arg, status, status == 0 ? NULL : client_cause(client));
 }
 
 static void look_ready(struct client *client)
@@ -268,7 +273,7 @@ static int take_options(struct client *client, const struct client_options *opti
 		return 0;
 	const char *const flaw = service_log_name_flaw(options->log, strlen(options->log));
 	if (flaw != NULL)
-		return clog_error_set(err, -EINVAL, "%s", flaw);
+		return clog_error_as(err, REFUSAL_INVALID_LOG_NAME, "%s", flaw);
 	snprintf(table->name, sizeof table->name, "%s", options->log);
 	return 0;
 }
@@ -354,7 +359,7 @@ fail_credentials:
 	return rc;
 }
 
-void client_ready(struct client *client, void (*cb)(void *arg, int status, const char *sentence), void *arg)
+void client_ready(struct client *client, void (*cb)(void *arg, int status, const struct clog_error *cause), void *arg)
 {
 	assert(client->ready == NULL);
 	client->ready = cb;
@@ -379,14 +384,16 @@ struct service *client_service(struct client *client)
 	return &client->service;
 }
 
-const char *client_sentence(const struct client *client)
+const struct clog_error *client_cause(const struct client *client)
 {
-	return client->binding.replaced ? CLIENT_REPLACED_SENTENCE : client->sentence;
+	static const struct clog_error replaced = {-EREMCHG, CLIENT_REPLACED_SENTENCE, REFUSAL_OTHER_CLUSTER};
+	return client->binding.replaced ? &replaced : &client->cause;
 }
 
-void client_recall(struct client *client, const char *sentence)
+void client_recall(struct client *client, const struct clog_error *cause)
 {
-	client_say(client, NULL, sentence);
+	if (cause->code != 0)
+		client->cause = *cause;
 }
 
 static void finish_one(struct client *client)

@@ -9,6 +9,9 @@
 #ifndef CLOG_CLIENT_CLIENT_H
 #define CLOG_CLIENT_CLIENT_H
 
+#include "base/error/error.h"
+#include "service/attributes.h"
+
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -69,12 +72,12 @@ int client_open(struct client **client, struct uv_loop_s *loop, const struct cli
 /* Calls cb(arg, 0, NULL) once, later, when the state of the log is known, from a member; or with an error when the
  * deadline passed first: the sentence says what the last server that was tried had to say: -EHOSTUNREACH, -EACCES,
  * -EPROTO. */
-void client_ready(struct client *client, void (*cb)(void *arg, int status, const char *sentence), void *arg);
+void client_ready(struct client *client, void (*cb)(void *arg, int status, const struct clog_error *cause), void *arg);
 /* Call just after client_ready, to save round trips: the calls that follow before the loop runs then travel with the
  * request for the state. They are answered after that, and their deadlines count from there. With `appends` the client
  * also opens its session. In SERVICE_END, SERVICE_FIND_READERS and reads other than SERVICE_KEYS, *log stands for the
  * options' log, and an answer replaces it with the real id if the server gives that. False: the state is known.
- * Their refusals may come between any others, so client_sentence has the reason only during their callbacks. */
+ * Their refusals may come between any others, so they go only to the requests' own `cause`. */
 bool client_early(struct client *client, bool appends, uint32_t *log);
 /* Whether an append with SERVICE_AFTER_PREVIOUS would be sent now: the previous append is under way, the servers
  * support that condition, and the link has room for another large batch. Otherwise that condition is -EINVAL.
@@ -119,6 +122,9 @@ int client_logs_with_readers(struct client *client, uint32_t page, client_logs_c
  * The answer is a JSON document of docs/openapi.yaml; after an error client_sentence says what was changed. */
 typedef void (*client_topics_cb)(void *arg, int status, const char *json);
 int client_topics(struct client *client, const struct service_topic_request *request, client_topics_cb cb, void *arg);
+/* Asks a server that the options name for the two parts of its ReportResponse. Returns and calls back as client_settings. */
+typedef void (*client_report_cb)(void *arg, int status, struct service_bytes text, struct service_bytes events);
+int client_report(struct client *client, client_report_cb cb, void *arg);
 /* The name of a known reader's dead-letter log; empty if it has none, or the caller may not know it. Borrowed until the
  * loop goes on. */
 const char *client_dead_letter(const struct client *client, uint32_t reader);
@@ -151,11 +157,16 @@ const char *client_stale_reason(const struct client *client);
 /* While one of the two is set, the state has them in place of the member's certificate_until_s and certificate_refusal.
  * refusal is borrowed until the next call. */
 void client_warn(struct client *client, uint64_t until_s, const char *refusal);
-/* What the last error of a call was about, in a sentence for a person: which server, and what it said. Borrowed until
- * the loop goes on; never NULL. */
-const char *client_sentence(const struct client *client);
-/* Makes a copy of an earlier sentence the current one, for a caller that reports that error only now. */
-void client_recall(struct client *client, const char *sentence);
+/* What the last error of a call was about: its name, and a sentence for a person with the server and what it said. The
+ * code is 0 if that is not known. Borrowed until the loop goes on; never NULL. Another call may fail meanwhile, so a
+ * command or read that has set its `cause` should prefer that. */
+const struct clog_error *client_cause(const struct client *client);
+static inline const char *client_sentence(const struct client *client)
+{
+	return client_cause(client)->text;
+}
+/* Makes a request's cause the current one, for a caller that reports it only now. Does nothing if its code is 0. */
+void client_recall(struct client *client, const struct clog_error *cause);
 /* Ends it: what is under way is answered -ECONNABORTED, or -ESHUTDOWN where it was never sent. Calls done(arg), later,
  * when all is freed. */
 void client_close(struct client *client, void (*done)(void *arg), void *arg);

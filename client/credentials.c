@@ -68,6 +68,7 @@ static void load_token(void *arg, const struct fileset *files)
 		take_token(credentials, memcpy(text, file->text, size), size, err);
 		explicit_bzero(text, sizeof text);
 	}
+	err->refusal = REFUSAL_BAD_TOKEN_FILE;
 }
 
 /* ---- Certificates ---- */
@@ -90,7 +91,7 @@ static void load_tls(void *arg, const struct fileset *files)
 
 /* ---- Both ---- */
 
-static const struct clog_error *refusal_of(const struct credentials *credentials)
+static const struct clog_error *flaw_of(const struct credentials *credentials)
 {
 	return credentials->tls_refusal.code != 0 ? &credentials->tls_refusal : &credentials->token_refusal;
 }
@@ -111,8 +112,8 @@ int credentials_load(struct credentials *credentials, const char *tls_folder, co
 	credentials->tls_watch.checked = credentials->token_watch.checked = on_checked;
 	fileset_load(&credentials->tls_watch);
 	fileset_load(&credentials->token_watch);
-	const struct clog_error *const refusal = refusal_of(credentials);
-	return refusal->code == 0 ? 0 : clog_error_set(err, refusal->code, "%s", refusal->text);
+	const struct clog_error *const refusal = flaw_of(credentials);
+	return refusal->code == 0 ? 0 : clog_error_wrap(err, refusal, "%s", refusal->text);
 }
 
 const struct tls_expiry *client_expiry(const struct client *client)
@@ -122,7 +123,7 @@ const struct tls_expiry *client_expiry(const struct client *client)
 
 const char *client_stale_reason(const struct client *client)
 {
-	const struct clog_error *const refusal = refusal_of(&client->credentials);
+	const struct clog_error *const refusal = flaw_of(&client->credentials);
 	return refusal->code != 0 ? refusal->text : NULL;
 }
 

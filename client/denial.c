@@ -46,7 +46,8 @@ static void restart(struct exchange *exchange)
 {
 	exchange_cancel(exchange);
 	exchange->input.begin = exchange->input.end;
-	exchange_broken(exchange, -EHOSTUNREACH, "the client's token or certificate has changed; reconnecting");
+	exchange_broken(exchange, &(struct clog_error){-EHOSTUNREACH,
+	                                               "the client's token or certificate has changed; reconnecting"});
 	repeat(exchange);
 }
 
@@ -56,12 +57,13 @@ static void say(const struct exchange *exchange, const char *lack)
 	const struct credentials *const credentials = &client->credentials;
 	struct clog_error said = {0};
 	if (credentials->token_file != NULL)
-		clog_error_set(&said, 0, "the token in %s %s", credentials->token_file, lack);
+		clog_error_as(&said, REFUSAL_TOKEN_LACKS_RIGHT, "the token in %s %s", credentials->token_file, lack);
 	else if (credentials->certified)
-		clog_error_set(&said, 0, "the certificate '%s' %s", tls_context_identity(credentials->tls)->name, lack);
+		clog_error_as(&said, REFUSAL_RIGHT_MISSING, "the certificate '%s' %s",
+		              tls_context_identity(credentials->tls)->name, lack);
 	else
-		clog_error_set(&said, 0, "this client %s", lack);
-	client_say(client, roster_find(client, exchange->denial.server), said.text);
+		clog_error_as(&said, REFUSAL_RIGHT_MISSING, "this client %s", lack);
+	client_blame(client, roster_find(client, exchange->denial.server), &said);
 }
 
 bool denial_stands(struct exchange *exchange, const char *lack)

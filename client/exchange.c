@@ -161,7 +161,9 @@ static void refuse(struct exchange *exchange, int error, const char *sentence)
 	nghttp2_session *session = exchange->server->session;
 	nghttp2_session_set_stream_user_data(session, exchange->stream, NULL);
 	nghttp2_submit_rst_stream(session, NGHTTP2_FLAG_NONE, exchange->stream, NGHTTP2_CANCEL);
-	exchange_broken(exchange, error, sentence);
+	struct clog_error cause;
+	clog_error_set(&cause, error, "%s", sentence);
+	exchange_broken(exchange, &cause);
 }
 
 void exchange_send(struct exchange *exchange, const void *data, size_t size)
@@ -202,6 +204,7 @@ void exchange_data(struct exchange *exchange, const void *data, size_t size)
 void exchange_closed(struct exchange *exchange, uint32_t error)
 {
 	struct outcome *outcome = &exchange->outcome;
+	outcome_complete(outcome);
 	if (error != NGHTTP2_NO_ERROR && outcome->status < 0) {
 		outcome->broken = true;
 		outcome->untouched = error == NGHTTP2_REFUSED_STREAM;
@@ -214,13 +217,21 @@ void exchange_closed(struct exchange *exchange, uint32_t error)
 	arrive(exchange);
 }
 
-void exchange_broken(struct exchange *exchange, int status, const char *sentence)
+void exchange_broken(struct exchange *exchange, const struct clog_error *cause)
 {
 	struct outcome *outcome = &exchange->outcome;
 	outcome->broken = true;
-	outcome->error = status;
-	snprintf(outcome->message, sizeof outcome->message, "%s", sentence);
+	outcome->error = cause->code;
+	outcome->refusal = cause->refusal;
+	snprintf(outcome->message, sizeof outcome->message, "%s", cause->text);
 	leave(exchange);
 	exchange->closed = true;
 	arrive(exchange);
+}
+
+void exchange_say(const struct exchange *exchange, uint64_t server)
+{
+	struct clog_error cause;
+	outcome_explain(&exchange->outcome, &cause);
+	client_blame(exchange->client, roster_find(exchange->client, server), &cause);
 }

@@ -204,7 +204,7 @@ static void hear(struct locker *locker, const Clog__V1__LockResponse *response)
 {
 	struct wish *const *found = tfind(&response->token, &locker->tree, compare);
 	struct wish *wish = found != NULL ? *found : NULL;
-	const int status = service_error_named(response->error, strlen(response->error))->code;
+	const int status = refusal_of_named(response->error, strlen(response->error))->code;
 	if (status == -EACCES && !denial_stands(&locker->exchange, "lacks the right 'produce' or 'consume' for a lock"))
 		return;
 	locker->echo_ms = MIN(response->clock, client_now(locker->exchange.client));
@@ -257,12 +257,10 @@ static void ended(struct exchange *exchange)
 	const int error = !too_old                                          ? outcome_error(outcome)
 	                  : client->view.state.level >= SERVICE_LOCKS_LEVEL ? -EHOSTUNREACH
 	                                                                    : -EPROTONOSUPPORT;
+	if (too_old)
+		outcome_blame_age(&exchange->outcome, SERVICE_FEATURE_LOCKS);
 	if (error != 0)
-		client_say(client, roster_find(client, locker->asked),
-		           too_old ? "the server runs an old version of clog that does not support " CLIENT_NO_LOCKS
-		                     "; upgrade it"
-		           : outcome->message[0] != '\0' ? outcome->message
-		                                         : strerror(-error));
+		exchange_say(exchange, locker->asked);
 	abandon(locker);
 	locker->again_ms = client_now(client) +
 	                   client_wait(client, &locker->wait_ms, CLIENT_AGAIN_MIN_MS, RECONNECT_MS);

@@ -1,5 +1,5 @@
-client_lib = static_library('client', 'batches.c', 'binding.c', 'changes.c', 'claims.c', 'client.c', 'credentials.c', 'denial.c', 'exchange.c', 'frames.c', 'numbers.c', 'order.c',
-  'known.c', 'layout.c', 'listing.c', 'locker.c', 'outcome.c', 'pace.c', 'range.c', 'reading.c', 'redrive.c', 'refresh.c', 'roster.c',
+client_lib = static_library('client', 'batches.c', 'binding.c', 'changes.c', 'claims.c', 'client.c', 'credentials.c', 'denial.c', 'exchange.c', 'frames.c', 'numbers.c', 'older.c', 'order.c',
+  'known.c', 'layout.c', 'listing.c', 'locker.c', 'outcome.c', 'pace.c', 'range.c', 'reading.c', 'redrive.c', 'refresh.c', 'report.c', 'requests.c', 'roster.c',
   'rows.c', 'server.c', 'table.c', 'takes.c', 'takes_jobs.c', 'task.c', 'topics.c', 'view.c', include_directories: root,
   implicit_include_directories: false,
   dependencies: [error_dep, service_dep, proto_dep, trace_dep, tls_dep, channel_dep, nghttp2_dep, dependency('libuv')])

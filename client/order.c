@@ -3,6 +3,7 @@
 
 #include "client/changes.h"
 #include "client/redrive.h"
+#include "client/requests.h"
 #include "client/rows.h"
 #include "proto/clog.pb-c.h"
 #include "service/readers/queue.h"
@@ -54,14 +55,13 @@ static void begin(struct order *order, struct client *client, size_t size, const
 	framing_head((uint32_t)size, order->body);
 	order->task.body_size = FRAMING_HEAD_SIZE + size;
 	order->task.user = order->command != NULL ? &order->command->user : &client_itself;
+	order->task.cause = order->command != NULL ? order->command->cause : NULL;
 	task_begin(&order->task, client, kind);
 }
 
 /* ---- Commands ---- */
 
 #define COMMAND_PATH "/clog.v1.Clog/Command"
-#define NO_JOBS "pausing readers or managing failing jobs"
-#define NO_AGENDA "listing waiting jobs or waking them"
 
 /* Takes in what an answer says of a log. Gives the command's status. */
 static int take_log(const struct order *order, const Clog__V1__CommandResponse *response)
@@ -144,8 +144,8 @@ static void on_command(struct task *task, int status)
 		status = 0; /* by the try whose answer was lost */
 	if (order->row->bit > 0 && status == -EINVAL) { /* SetFlag: the server does not know the flag's name */
 		status = -EPROTONOSUPPORT;
-		client_say(task->exchange.client, roster_find(task->exchange.client, task->asked),
-		           "the server runs an old version of clog that does not support this setting; upgrade it");
+		outcome_blame_age(&task->exchange.outcome, "this setting");
+		task_say(task, status);
 	}
 	if (command->kind == SERVICE_FIND_LOG && status == -EPROTONOSUPPORT)
 		status = strcmp(command->name, SERVICE_DEFAULT_LOG_NAME) == 0 ? 0 : -ENOENT;
@@ -173,27 +173,14 @@ static struct task_kind kind_of(const struct order *order)
 	const struct service_command_row *row = order->row;
 	const enum service_command_kind kind = order->command->kind;
 	const bool many_logs = row->level > 1 || order->log != SERVICE_DEFAULT_LOG;
-	const bool lists = (row->read_only && service_command_has_readers(row)) || kind == SERVICE_FIND_LOCKS ||
-	                   kind == SERVICE_BREAK_LOCKS;
-	const char *const older = kind == SERVICE_DELIVERY || kind == SERVICE_FIND_HOLDERS ? CLIENT_NO_QUEUES
-	                          : kind == SERVICE_RAISE       ? "raising the cluster's format level"
-	                          : kind == SERVICE_COMPRESS    ? "compression"
-	                          : kind == SERVICE_IDS         ? "append ids"
-	                          : kind == SERVICE_REDRIVE     ? "redriving dead letters"
-	                          : kind == SERVICE_FIND_LOCKS  ? CLIENT_NO_LOCKS
-	                          : kind == SERVICE_FENCE       ? "fencing tokens"
-	                          : kind == SERVICE_BREAK_LOCKS ? "breaking locks"
-	                          : kind == SERVICE_FIND_WAITING || kind == SERVICE_WAKE ? NO_AGENDA
-	                          : row->level < SERVICE_JOBS_LEVEL                      ? CLIENT_ONE_LOG
-	                          : row->subject == SERVICE_OF_LOG                       ? CLIENT_NO_COMPACTION
-	                                                                                 : NO_JOBS;
+	const bool lists = row->listing != SERVICE_LISTS_NOTHING;
 	const char *const general = many_logs ? COMMAND_PATH "On" : COMMAND_PATH;
 	return (struct task_kind){.exchange = {.path = row->method != NULL ? row->method : general,
-	                                       .older = many_logs ? older : NULL,
+	                                       .older = many_logs ? row->feature : NULL,
 	                                       .answer_size_max = lists ? FRAMING_SIZE_MAX : 1024,
 	                                       .ended = task_ended},
 	                          .leader = true,
-	                          .once = !row->repeatable,
+	                          .once = row->once,
 	                          .reads = row->read_only || kind == SERVICE_OPEN_SESSION, /* as in numbers.c */
 	                          .prepare = kind == SERVICE_MOVE_READER ? repeat_move : NULL,
 	                          .done = on_command};
@@ -212,123 +199,6 @@ static int find_subject(struct service *service, const struct service_command *c
 		return -ENOENT;
 	memcpy(log->name, command->name, size + 1);
 	return 0;
-}
-
-static size_t lay_out_reader(struct service *service, struct order *order, struct service_log *log)
-{
-	const struct service_command *command = order->command;
-	Clog__V1__ReaderRequest request = CLOG__V1__READER_REQUEST__INIT;
-	Clog__V1__RedriveProgress redrive;
-	const bool moves = command->kind == SERVICE_MOVE_READER;
-	struct changes_parts parts;
-	request.log = log->name;
-	request.log_id = log->id;
-	if (command->kind == SERVICE_CREATE_READER)
-		request.reader = (char *)command->name;
-	request.reader_id = order->row->subject == SERVICE_OF_READER ? command->reader : 0;
-	if (moves || command->kind == SERVICE_CREATE_READER || command->kind == SERVICE_SKIP ||
-	    command->kind == SERVICE_WAKE)
-		request.offset = command->offset;
-	else if (service_lists_jobs(command->kind))
-		request.offset = command->failing_from;
-	request.all = command->kind == SERVICE_WAKE && command->offset == SERVICE_WAKE_ALL;
-	request.flag = (char *)order->row->flag;
-	request.keep = request.on = moves ? command->only_forward : request.flag != NULL && command->on;
-	order->forward = moves && service_moves_forward(service, command);
-	request.with_marks = request.with_pauses = command->kind == SERVICE_FIND_READERS && command->marks != NULL;
-	request.backup_level = request.with_marks ? SERVICE_LEVEL_MAX : 0;
-	request.marks_reader = request.with_marks ? command->marks_reader : 0;
-	request.marks_from = request.with_marks ? command->marks_from : 0;
-	request.with_activity = command->kind == SERVICE_FIND_READERS && command->survey;
-	request.exist_ok = request.long_names = true;
-	if (command->kind == SERVICE_REDRIVE)
-		request.redrive = redrive_lay_out(command->redrive, &redrive);
-	if (command->kind == SERVICE_DELIVERY)
-		changes_add_delivery(service, command, &parts, &request);
-	return clog__v1__reader_request__pack(&request, order->body + FRAMING_HEAD_SIZE);
-}
-
-static size_t lay_out_lock(struct order *order, struct service_log *log)
-{
-	const struct service_command *command = order->command;
-	Clog__V1__LockRequest request = CLOG__V1__LOCK_REQUEST__INIT;
-	request.log = log->name;
-	request.log_id = log->id;
-	if (command->kind == SERVICE_FENCE) {
-		request.token = command->lock_token;
-	} else {
-		request.key = (ProtobufCBinaryData){command->lock_key.size, (uint8_t *)command->lock_key.data};
-		request.pid = command->lock_pid;
-	}
-	return clog__v1__lock_request__pack(&request, order->body + FRAMING_HEAD_SIZE);
-}
-
-static size_t lay_out_cluster(struct order *order)
-{
-	const struct service_command *command = order->command;
-	if (command->kind == SERVICE_OPEN_SESSION) {
-		Clog__V1__OpenSessionRequest request = CLOG__V1__OPEN_SESSION_REQUEST__INIT;
-		request.key = command->session_key;
-		return clog__v1__open_session_request__pack(&request, order->body + FRAMING_HEAD_SIZE);
-	}
-	if (command->kind == SERVICE_RAISE) {
-		Clog__V1__RaiseLevelRequest request = CLOG__V1__RAISE_LEVEL_REQUEST__INIT;
-		request.level = (uint32_t)command->level;
-		return clog__v1__raise_level_request__pack(&request, order->body + FRAMING_HEAD_SIZE);
-	}
-	if (command->kind == SERVICE_COMPRESS) {
-		Clog__V1__CompressionRequest request = CLOG__V1__COMPRESSION_REQUEST__INIT;
-		request.codec = (char *)service_compression_name(command->on);
-		return clog__v1__compression_request__pack(&request, order->body + FRAMING_HEAD_SIZE);
-	}
-	Clog__V1__IdWindowRequest request = CLOG__V1__ID_WINDOW_REQUEST__INIT;
-	request.window_ms = command->window_ms;
-	return clog__v1__id_window_request__pack(&request, order->body + FRAMING_HEAD_SIZE);
-}
-
-static size_t lay_out(struct service *service, struct order *order, struct service_log *log)
-{
-	const struct service_command *command = order->command;
-	if (service_command_has_readers(order->row) || order->row->bit > 0)
-		return lay_out_reader(service, order, log);
-	if (command->kind == SERVICE_FENCE || command->kind == SERVICE_BREAK_LOCKS)
-		return lay_out_lock(order, log);
-	if (changes_method(command) != NULL)
-		return changes_pack_retention(command, log, order->body + FRAMING_HEAD_SIZE);
-	if (order->row->subject == SERVICE_OF_CLUSTER && order->row->method != NULL)
-		return lay_out_cluster(order);
-	if (order->row->method != NULL) {
-		Clog__V1__LogRequest request = CLOG__V1__LOG_REQUEST__INIT;
-		request.log = log->name;
-		request.log_id = log->id;
-		request.exist_ok = true; /* so that the answer has the log */
-		request.whole_parts = command->kind == SERVICE_WHOLE_PARTS && command->on;
-		if (command->kind == SERVICE_COMPACT_NOW || command->kind == SERVICE_CHECK_COMPACTION) {
-			request.limit_case = CLOG__V1__LOG_REQUEST__LIMIT_BELOW;
-			request.below = command->offset;
-		}
-		return clog__v1__log_request__pack(&request, order->body + FRAMING_HEAD_SIZE);
-	}
-	Clog__V1__CommandRequest request = CLOG__V1__COMMAND_REQUEST__INIT;
-	request.kind = (uint32_t)command->kind;
-	request.log_id = log->id;
-	if (order->log != SERVICE_DEFAULT_LOG)
-		request.log = log->name;
-	request.member = command->member;
-	if (command->kind == SERVICE_TRIM) {
-		request.offset = command->offset;
-	} else if (command->kind == SERVICE_RETAIN) {
-		request.bytes = command->retain.bytes;
-		request.time_ns = command->retain.time_ns;
-	} else if (command->kind == SERVICE_SET_ROLE) {
-		request.role = (uint32_t)command->role;
-	} else if (command->kind == SERVICE_SET) {
-		request.key = (char *)command->set.key;
-		request.setting.data = (uint8_t *)command->set.value;
-		request.setting.len = command->set.size;
-		request.force = command->set.force;
-	}
-	return clog__v1__command_request__pack(&request, order->body + FRAMING_HEAD_SIZE);
 }
 
 int order_command(struct service *service, struct service_command *command)
@@ -354,7 +224,8 @@ int order_command(struct service *service, struct service_command *command)
 		order->kind.exchange.path = changes_method(command);
 		order->kind.exchange.older = CHANGES_OLDER;
 	}
-	begin(order, client, lay_out(service, order, &log), &order->kind);
+	order->forward = command->kind == SERVICE_MOVE_READER && service_moves_forward(service, command);
+	begin(order, client, requests_pack(service, command, &log, order->body + FRAMING_HEAD_SIZE), &order->kind);
 	return SERVICE_PENDING;
 }
 
@@ -450,7 +321,7 @@ static void on_logs(struct task *task, int status)
 static int ask_for_logs(struct client *client, uint32_t page, bool with_readers, client_logs_cb cb, void *arg)
 {
 	static const struct task_kind kind = {.exchange = {.path = "/clog.v1.Clog/ListLogs",
-	                                                   .older = CLIENT_ONE_LOG,
+	                                                   .older = SERVICE_FEATURE_LOGS,
 	                                                   .answer_size_max = PAGE_ANSWER_SIZE_MAX,
 	                                                   .ended = task_ended},
 	                                      .leader = true,

@@ -1,8 +1,10 @@
 #include "client/outcome.h"
 
 #include "base/parse/parse.h"
+#include "client/older.h"
 #include "service/errors.h"
 
+#include <stdio.h>
 #include <string.h>
 
 /* gRPC's codes, where there is no errno. */
@@ -69,8 +71,10 @@ void outcome_header(struct outcome *outcome, const void *name, size_t name_size,
 		outcome->appended = is(value, value_size, "refused")   ? OUTCOME_REFUSED
 		                    : is(value, value_size, "unknown") ? OUTCOME_UNKNOWN
 		                                                       : OUTCOME_UNSAID;
+	} else if (is(name, name_size, "clog-refusal")) {
+		outcome->refusal = refusal_named(value, value_size)->refusal;
 	} else if (is(name, name_size, "clog-errno")) {
-		const struct service_error *error = service_error_named(value, value_size);
+		const struct refusal_row *error = refusal_of_named(value, value_size);
 		if (error->grpc != 0)
 			outcome->error = error->code;
 	}
@@ -106,6 +110,32 @@ int outcome_error(const struct outcome *outcome)
 	if (outcome->error != 0)
 		return outcome->error;
 	return (size_t)outcome->status < CODE_COUNT ? codes[outcome->status] : -EPROTO;
+}
+
+void outcome_explain(const struct outcome *outcome, struct clog_error *cause)
+{
+	const int error = outcome_error(outcome);
+	if (outcome->message[0] != '\0')
+		clog_error_set(cause, error, "%s", outcome->message);
+	else if (outcome->http != 0 && outcome->http != 200)
+		clog_error_set(cause, error, "not a gRPC response (HTTP status %d)", outcome->http);
+	else
+		clog_error_set(cause, error, "%s", strerror(-error));
+	cause->refusal = outcome->refusal;
+}
+
+void outcome_blame_age(struct outcome *outcome, const char *feature)
+{
+	outcome->error = -EPROTONOSUPPORT;
+	outcome->refusal = REFUSAL_UPGRADE_NEEDED;
+	snprintf(outcome->message, sizeof outcome->message,
+	         "the server runs an old version of clog that does not support %s; upgrade it", feature);
+}
+
+void outcome_complete(struct outcome *outcome)
+{
+	if (outcome->refusal == REFUSAL_NONE && outcome->status > 0)
+		outcome->refusal = older_refusal(outcome->error, outcome->message);
 }
 
 bool outcome_unknown(const struct outcome *outcome)

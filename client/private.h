@@ -18,6 +18,7 @@
 #include "client/client.h"
 #include "client/credentials.h"
 #include "client/denial.h"
+#include "client/exchange.h"
 #include "client/locker.h"
 #include "client/outcome.h"
 #include "client/refresh.h"
@@ -61,72 +62,8 @@
 #define CLIENT_ROSTER_MAX (CLIENT_SERVERS_MAX + SERVICE_MEMBERS_MAX)
 #define CLIENT_LOG_SIZE (SERVICE_LOG_NAME_SIZE + 16u) /* bytes of a log's name and id in a request, with their tags */
 
-#define CLIENT_ONE_LOG "multiple logs or named readers" /* values of exchange_kind's `older` */
-#define CLIENT_NO_QUEUES "work queues"
-#define CLIENT_NO_COMPACTION "compaction or key lookups"
-#define CLIENT_NO_LOCKS "locks"
-
 struct ProtobufCMessageDescriptor;
 struct task;
-
-/* ---- exchange.c: one call on one connection ---- */
-
-struct exchange;
-
-struct exchange_kind {
-	const char *path;
-	const char *older;      /* describes the versions that lack this method, for the user; NULL: all have it */
-	bool sends;             /* it has no body, but any number of messages, by exchange_send */
-	size_t answer_size_max; /* bytes of a message from the server */
-	/* A message has come, borrowed for the call. NULL: there is to be one, which waits in the exchange until its end. */
-	void (*message)(struct exchange *exchange, const void *data, size_t size);
-	/* It is over; its outcome says how. It may be started anew. */
-	void (*ended)(struct exchange *exchange);
-};
-
-/* In the owner's memory, all zero at first. */
-struct exchange {
-	const struct exchange_kind *kind;
-	struct client *client;
-	struct server *server;               /* NULL: it is not under way there */
-	struct exchange *next, **place;      /* in server->exchanges */
-	struct exchange *ripe, **ripe_place; /* in client->ripe, when something is to be told; else place is NULL */
-	int32_t stream;
-	const unsigned char *body; /* the message with its head, borrowed until the end */
-	size_t body_size, body_given;
-	uint64_t begun_ms;
-	struct framing input, output;
-	bool sent_all; /* of one that sends */
-	bool is_owed;  /* set by its owner: the end of this stream would leave an outcome unknown */
-	bool closed; /* the end is to be told */
-	struct outcome outcome;
-	struct denial denial;
-};
-
-/* Begins a call at a server that is open. -ENOMEM, -EHOSTUNREACH (the server takes no more). timeout_ms 0: none. */
-int exchange_start(struct exchange *exchange, const struct exchange_kind *kind, struct server *server,
-                   const unsigned char *body, size_t body_size, uint64_t timeout_ms);
-/* Sends a copy of a message with its head; size 0 closes this side of the call. Without memory the call breaks. */
-void exchange_send(struct exchange *exchange, const void *data, size_t size);
-/* Whether it was started and its end was not told yet. */
-bool exchange_active(const struct exchange *exchange);
-/* Whether all of it was given away, so that the server may have it. */
-bool exchange_sent(const struct exchange *exchange);
-/* Ends it without a word. */
-void exchange_cancel(struct exchange *exchange);
-/* Frees what it holds; not under way. */
-void exchange_finish(struct exchange *exchange);
-/* The one message of a call that has ended well. -EPROTO where there is not just one. Borrowed. */
-int exchange_answer(const struct exchange *exchange, const unsigned char **data, size_t *size);
-/* What frames.c tells of it: bytes have come; its stream is over, by an error of HTTP/2's or none. */
-void exchange_data(struct exchange *exchange, const void *data, size_t size);
-void exchange_closed(struct exchange *exchange, uint32_t error);
-/* Its connection is over. */
-void exchange_broken(struct exchange *exchange, int status, const char *sentence);
-/* Has exchanges_settle look at it, unless it waits in client->denied. */
-void exchange_ripen(struct exchange *exchange);
-/* Tells what is to be told. */
-void exchanges_settle(struct client *client);
 
 /* ---- frames.c ---- */
 
@@ -208,6 +145,8 @@ void roster_members(struct client *client);
 struct server *roster_pick(struct client *client, bool leader, uint64_t avoid);
 /* The next open server after the one with that serial, whatever its role. NULL: none is open. */
 struct server *roster_next(struct client *client, uint64_t serial);
+/* The first open server that the options name, or NULL. */
+struct server *roster_seed(struct client *client);
 /* Whether the leader is open. */
 bool roster_leads(const struct client *client);
 /* Whether the server with that serial has the last word on rights: it leads, or the leader is not open. */
@@ -227,6 +166,7 @@ bool roster_absent(const struct client *client);
 struct task_kind {
 	struct exchange_kind exchange;
 	bool leader;  /* the leader is asked first */
+	bool seed;    /* only a server that the options name is asked */
 	bool once;    /* it must not be sent again */
 	bool ordered; /* it is sent when those before it are */
 	/* It changes nothing that counts, so that it never is unknown; and another server may have what one has not. */
@@ -243,6 +183,7 @@ struct task {
 	struct task *next, **place; /* in client->tasks */
 	const struct pool_user *user; /* whose read or command it is; NULL: it does not count as either */
 	struct pool_charge charge;
+	struct clog_error *cause; /* its request's, or NULL */
 	const unsigned char *body;
 	size_t body_size;
 	uint64_t deadline_ms, again_ms, wait_ms;
@@ -261,6 +202,8 @@ void task_ended(struct exchange *exchange);
 /* Decodes the answer of a task that is done with status 0. The caller frees it with the message's free_unpacked. NULL
  * if it is malformed, or memory runs out. */
 void *task_unpack(const struct task *task, const struct ProtobufCMessageDescriptor *descriptor);
+/* Gives the outcome of its last try, as that error, to its request and the client. */
+void task_say(struct task *task, int error);
 /* Whether another server, or the same one later, may do what one has not. */
 bool task_may_pass(int error);
 /* Ends it without a word. */
@@ -388,7 +331,8 @@ struct view {
 	struct service_member members[SERVICE_MEMBERS_MAX];
 	char kafka_fault[SERVICE_HEALTH_SIZE], queue_fault[SERVICE_HEALTH_SIZE], backup_warning[SERVICE_HEALTH_SIZE];
 	char mount_caveats[2 * SERVICE_HEALTH_SIZE];
-	char full_cause[SERVICE_HEALTH_SIZE];
+	char full_cause[SERVICE_HEALTH_SIZE], health_name[32];
+	struct service_health health;      /* the server's */
 	char denial[CLOG_ERROR_TEXT_SIZE]; /* what service.denial points to */
 	bool with_mounts;           /* as in the options */
 	bool with_notes;            /* likewise */
@@ -470,9 +414,9 @@ struct client {
 	struct locker *locker; /* NULL before the first lock */
 	uint64_t dice;
 	uint64_t busy_ms; /* when something was last under way */
-	char sentence[CLOG_ERROR_TEXT_SIZE];
+	struct clog_error cause; /* client_cause */
 	/* client_ready's. */
-	void (*ready)(void *arg, int status, const char *sentence);
+	void (*ready)(void *arg, int status, const struct clog_error *cause);
 	void *ready_arg;
 	uint64_t ready_ms;
 	int ready_error;
@@ -492,8 +436,9 @@ int client_task_refusal(const struct client *client, const struct pool_user *use
 extern const struct pool_user client_itself; /* the user of requests that name no principal */
 /* Has tasks and the like looked at, once the loop goes round. */
 void client_soon(struct client *client);
-/* What went wrong, at a server or, with NULL, here. */
+/* These set client_cause to what went wrong, at a server or, with NULL, here. */
 void client_say(struct client *client, const struct server *server, const char *sentence);
+void client_blame(struct client *client, const struct server *server, const struct clog_error *cause);
 /* The time to wait before a retry: doubles wait_ms within the two limits, and returns that with some jitter. */
 uint64_t client_wait(struct client *client, uint64_t *wait_ms, uint64_t least_ms, uint64_t most_ms);
 

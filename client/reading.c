@@ -32,10 +32,10 @@ static const struct task_kind *kind_of(const struct service_read *read)
 {
 	static const struct task_kind kinds[] = {
 		KIND("/clog.v1.Clog/Read", NULL, CLIENT_ANSWER_SIZE_MAX, false),
-		KIND("/clog.v1.Clog/ReadFrom", CLIENT_ONE_LOG, CLIENT_ANSWER_SIZE_MAX, false),
-		KIND("/clog.v1.Clog/ReadCompacted", CLIENT_NO_COMPACTION, FRAMING_SIZE_MAX, false),
-		KIND("/clog.v1.Clog/ReadCompacted", CLIENT_NO_COMPACTION, FRAMING_SIZE_MAX, true),
-		KIND("/log.v1.Log/ListKeys", CLIENT_NO_COMPACTION, FRAMING_SIZE_MAX, true)};
+		KIND("/clog.v1.Clog/ReadFrom", SERVICE_FEATURE_LOGS, CLIENT_ANSWER_SIZE_MAX, false),
+		KIND("/clog.v1.Clog/ReadCompacted", SERVICE_FEATURE_KEYS, FRAMING_SIZE_MAX, false),
+		KIND("/clog.v1.Clog/ReadCompacted", SERVICE_FEATURE_KEYS, FRAMING_SIZE_MAX, true),
+		KIND("/log.v1.Log/ListKeys", SERVICE_FEATURE_KEYS, FRAMING_SIZE_MAX, true)};
 	if (service_read_is_by_key(read->kind))
 		return &kinds[read->kind == SERVICE_KEYS ? 4 : 3];
 	if (read->kept)
@@ -73,6 +73,7 @@ static void begin(struct reading *reading, struct client *client, struct service
 	reading->task.body = reading->body;
 	reading->task.body_size = FRAMING_HEAD_SIZE + size;
 	reading->task.user = &read->user;
+	reading->task.cause = reading->read->cause;
 	task_begin(&reading->task, client, kind_of(read));
 }
 

@@ -82,10 +82,10 @@ int roster_init(struct client *client, const struct client_options *options, str
 		                      CLIENT_PLAINTEXT " cannot be used together with TLS (certificates in %s)",
 		                      options->tls_folder);
 	if (!client->roster.plaintext && strstr(options->servers, "://") != NULL)
-		return clog_error_set(err, -EINVAL,
-		                      "invalid server list '%.200s': expected HOST:PORT[,...], optionally preceded "
-		                      "by " CLIENT_PLAINTEXT,
-		                      options->servers);
+		return clog_error_as(err, REFUSAL_INVALID_SERVERS,
+		                     "invalid server list '%.200s': expected HOST:PORT[,...], optionally preceded "
+		                     "by " CLIENT_PLAINTEXT,
+		                     options->servers);
 	client->roster.local = true;
 	client->roster.impatient = options->impatient;
 	for (const char *at = options->servers;; at++) {
@@ -224,6 +224,14 @@ struct server *roster_next(struct client *client, uint64_t serial)
 			first = server;
 	}
 	return first;
+}
+
+struct server *roster_seed(struct client *client)
+{
+	for (size_t i = 0; i < client->roster.count; i++)
+		if (client->roster.servers[i]->seed && server_open(client->roster.servers[i]))
+			return client->roster.servers[i];
+	return NULL;
 }
 
 bool roster_leads(const struct client *client)

@@ -19,10 +19,10 @@ static const struct channel_ops channel_ops;
 
 /* ---- Ending ---- */
 
-static void drop(struct server *server, int status, const char *sentence)
+static void drop(struct server *server, const struct clog_error *cause)
 {
 	while (server->exchanges != NULL)
-		exchange_broken(server->exchanges, status, sentence);
+		exchange_broken(server->exchanges, cause);
 	nghttp2_session_del(server->session);
 	channel_destroy(server->channel);
 	server->session = NULL;
@@ -34,16 +34,28 @@ static void drop(struct server *server, int status, const char *sentence)
 }
 
 /* The connection is over, or there was none: later there may be one. */
-static void fail(struct server *server, int status, const char *sentence)
+static void fail_as(struct server *server, int status, enum refusal refusal, const char *sentence)
 {
 	struct client *client = server->client;
-	client_say(client, server, server->going && server->refusal[0] != '\0' ? server->refusal : sentence);
+	struct clog_error cause;
+	clog_error_set(&cause, status, "%s", sentence != NULL ? sentence : refusal_row(refusal)->sentence);
+	cause.refusal = refusal;
+	client_blame(client, server, &cause);
+	if (server->going && server->refusal[0] != '\0') {
+		client_say(client, server, server->refusal);
+		client->cause.refusal = REFUSAL_LIMIT_REACHED;
+	}
 	server->error = status;
 	client->ready_error = status;
-	drop(server, status, sentence);
+	drop(server, &cause);
 	server->again_ms = client_now(client) +
 	                   client_wait(client, &server->wait_ms, CLIENT_BACKOFF_MIN_MS, CLIENT_BACKOFF_MAX_MS);
 	client_soon(client);
+}
+
+static void fail(struct server *server, int status, const char *sentence)
+{
+	fail_as(server, status, REFUSAL_NONE, sentence);
 }
 
 void server_destroy(struct server *server)
@@ -51,11 +63,18 @@ void server_destroy(struct server *server)
 	if (server == NULL)
 		return;
 	resolve_cancel(server->client->resolver, server);
-	drop(server, -ECONNRESET, "the server is no longer a member of the cluster");
+	drop(server, &(struct clog_error){-ECONNRESET, "the server is no longer a member of the cluster"});
 	free(server);
 }
 
 /* ---- Connecting ---- */
+
+static enum refusal name_of(int status)
+{
+	if (status == -EHOSTUNREACH || status == -ENETUNREACH)
+		return REFUSAL_NO_ROUTE_TO_HOST;
+	return status == -ECONNREFUSED ? REFUSAL_CONNECTION_REFUSED : REFUSAL_NONE;
+}
 
 /* Tries the next address. */
 static void dial(struct server *server)
@@ -76,7 +95,7 @@ static void dial(struct server *server)
 	int rc = channel_connect(&server->channel, client->channels, address, tls, &channel_ops, server);
 	if (rc != 0) {
 		server->channel = NULL;
-		fail(server, rc, strerror(-rc));
+		fail_as(server, rc, name_of(rc), strerror(-rc));
 	}
 }
 
@@ -84,7 +103,7 @@ static void on_resolved(void *arg, int status, const struct resolved *resolved, 
 {
 	struct server *server = arg;
 	if (status != 0) {
-		fail(server, -EHOSTUNREACH, sentence);
+		fail_as(server, -EHOSTUNREACH, REFUSAL_HOST_NOT_FOUND, sentence);
 		return;
 	}
 	server->resolved = *resolved;
@@ -102,10 +121,13 @@ static void dial_locally(struct server *server)
 		return;
 	server->channel = NULL;
 	server->absent = rc == -ECONNREFUSED;
-	fail(server, rc == -ENOTUNIQ ? -EACCES : -EHOSTUNREACH,
-	     rc == -ENOTUNIQ  ? "several members are running on this machine; choose one with local/NAME or local/PID"
-	     : server->absent ? "no matching clogd is running on this machine"
-	                      : strerror(-rc));
+	if (server->absent)
+		fail_as(server, -EHOSTUNREACH, REFUSAL_NO_LOCAL_MEMBER, NULL);
+	else if (rc == -ENOTUNIQ)
+		fail(server, -EACCES,
+		     "several members are running on this machine; choose one with local/NAME or local/PID");
+	else
+		fail(server, -EHOSTUNREACH, strerror(-rc));
 }
 
 void server_connect(struct server *server)
@@ -126,7 +148,7 @@ void server_connect(struct server *server)
 }
 
 /* One address does not answer: there may be others. */
-static void fail_address(struct server *server, int status, const char *sentence)
+static void fail_address(struct server *server, int status, enum refusal refusal, const char *sentence)
 {
 	if (server->state == SERVER_CONNECTING && server->turn < server->resolved.count) {
 		channel_destroy(server->channel);
@@ -134,7 +156,7 @@ static void fail_address(struct server *server, int status, const char *sentence
 		dial(server);
 		return;
 	}
-	fail(server, status, sentence);
+	fail_as(server, status, refusal, sentence);
 }
 
 /* Who is there must be a member, of the one cluster that we talk to. NULL: it is. */
@@ -226,7 +248,8 @@ static void on_over(void *arg, int status, const char *sentence)
 		sentence = server->client->credentials.tls != NULL ? CLOSED
 		                                                   : CLOSED ". If you do, it may require TLS (--tls)";
 	server->absent = status == -ECONNREFUSED && server->turn == server->resolved.count;
-	fail_address(server, tls ? status : -EHOSTUNREACH, sentence);
+	fail_address(server, tls ? status : -EHOSTUNREACH, tls ? channel_failure(server->channel) : name_of(status),
+	             sentence);
 }
 
 static const struct channel_ops channel_ops = {
@@ -300,7 +323,7 @@ static void look(struct server *server, uint64_t now_ms)
 	if (server->pinged && channel_delivery(server->channel) == CHANNEL_SLOW) /* the ping is still on its way */
 		server->pinged_ms = now_ms;
 	if (server->renew_ms != 0 && (!owes(server) || now_ms >= server->renew_ms)) {
-		drop(server, -ECONNRESET, "the client's certificate has changed; reconnecting");
+		drop(server, &(struct clog_error){-ECONNRESET, "the client's certificate has changed; reconnecting"});
 	} else if (server->going && server->exchanges == NULL) {
 		fail(server, -ECONNRESET, "the server closed the connection");
 	} else if (server->pinged && now_ms >= server->pinged_ms + CLIENT_PONG_MS) {
@@ -316,7 +339,7 @@ static void look(struct server *server, uint64_t now_ms)
 void server_tick(struct server *server, uint64_t now_ms)
 {
 	if (server->state == SERVER_CONNECTING && now_ms > server->since_ms + CLIENT_CONNECT_MS)
-		fail_address(server, -EHOSTUNREACH, "timed out connecting to the server");
+		fail_address(server, -EHOSTUNREACH, REFUSAL_CONNECT_TIMED_OUT, NULL);
 	else if (server->state == SERVER_OPEN)
 		look(server, now_ms);
 }

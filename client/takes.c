@@ -63,12 +63,10 @@ static void ended(struct exchange *exchange)
 	const bool too_old = outcome->status == OUTCOME_UNIMPLEMENTED;
 	const int error = too_old ? -EPROTONOSUPPORT : outcome_error(outcome);
 	const bool accepted = client_now(client) >= exchange->begun_ms + ACCEPTED_MS;
+	if (too_old)
+		outcome_blame_age(&exchange->outcome, SERVICE_FEATURE_QUEUES);
 	if (error != 0)
-		client_say(
-			client, roster_find(client, queue->asked),
-			too_old ? "the server runs an old version of clog that does not support work queues; upgrade it"
-			: outcome->message[0] != '\0' ? outcome->message
-						      : strerror(-error));
+		exchange_say(exchange, queue->asked);
 	abandon(queue);
 	if (accepted)
 		queue->wait_ms = 0;

@@ -159,7 +159,7 @@ static void give(struct job *job)
 
 static int status_of(const Log__V1__WorkResponse *response)
 {
-	const int refusal = service_error_named(response->error, strlen(response->error))->code;
+	const int refusal = refusal_of_named(response->error, strlen(response->error))->code;
 	switch (response->event) {
 	case EVENT(ACKNOWLEDGED):
 	case EVENT(HANDED_BACK):
@@ -214,7 +214,7 @@ static void take_answer(struct job *job, const Log__V1__WorkResponse *response)
 		if (response->event == EVENT(REFUSED))
 			client_say(job->queue->exchange.client, job->queue->exchange.server,
 			           status_of(response) != -EPROTO
-			                   ? service_error(status_of(response))->message
+			                   ? refusal_of(status_of(response))->sentence
 			                   : "the server refused to hand out a job and gave no reason");
 		finish(job, status_of(response));
 	} else if (response->record == NULL || response->record->offset != receipt->offset || receipt->attempt == 0) {

@@ -5,8 +5,6 @@
 #include "client/private.h"
 
 #include <errno.h>
-#include <stdio.h>
-#include <string.h>
 
 #include <protobuf-c/protobuf-c.h>
 
@@ -60,6 +58,8 @@ void task_cancel(struct task *task)
 
 static void finish(struct task *task, int status)
 {
+	if (task->cause != NULL && (status == 0 || task->error != status))
+		task->cause->code = 0;
 	leave(task);
 	task->kind->done(task, status);
 }
@@ -87,18 +87,21 @@ static bool is_unknown(const struct task *task)
 	return !task->kind->reads && exchange_sent(&task->exchange) && outcome_unknown(&task->exchange.outcome);
 }
 
-static void say(struct task *task, int error)
+/* An early task's refusal must not displace the reason of another call. Trouble that may pass, such as the lack of a
+ * leader, is true of all calls, and explains their timeouts. */
+void task_say(struct task *task, int error)
 {
 	struct client *client = task->exchange.client;
-	const struct outcome *outcome = &task->exchange.outcome;
-	char sentence[OUTCOME_MESSAGE_SIZE + 32];
-	if (outcome->message[0] != '\0')
-		snprintf(sentence, sizeof sentence, "%s", outcome->message);
-	else if (outcome->http != 0 && outcome->http != 200)
-		snprintf(sentence, sizeof sentence, "not a gRPC response (HTTP status %d)", outcome->http);
-	else
-		snprintf(sentence, sizeof sentence, "%s", strerror(-error));
-	client_say(client, roster_find(client, task->asked), sentence);
+	const struct server *const server = roster_find(client, task->asked);
+	struct clog_error cause;
+	outcome_explain(&task->exchange.outcome, &cause);
+	cause.code = error;
+	if (server != NULL)
+		clog_error_wrap(&cause, &cause, "%s: %s", server->address, cause.text);
+	if (task->cause != NULL)
+		*task->cause = cause;
+	if (!task->is_early || task->exchange.outcome.broken || task_may_pass(error))
+		client_recall(client, &cause);
 }
 
 static void again(struct task *task, bool at_once)
@@ -134,12 +137,8 @@ static void conclude(struct task *task)
 	const unsigned char *data;
 	size_t size;
 	const bool too_old = exchange->kind->older != NULL && outcome->status == OUTCOME_UNIMPLEMENTED;
-	if (too_old) {
-		outcome->error = -EPROTONOSUPPORT;
-		snprintf(outcome->message, sizeof outcome->message,
-		         "the server runs an old version of clog that does not support %s; upgrade it",
-		         exchange->kind->older);
-	}
+	if (too_old)
+		outcome_blame_age(outcome, exchange->kind->older);
 	int error = outcome_error(outcome);
 	if (error == 0 && exchange_answer(exchange, &data, &size) != 0)
 		error = -EPROTO;
@@ -147,7 +146,7 @@ static void conclude(struct task *task)
 		finish(task, 0);
 		return;
 	}
-	say(task, error);
+	task_say(task, error);
 	task->error = error;
 	const bool awaits_space = exchange->client->waits_for_space && (error == -ENOSPC || error == -EDQUOT);
 	const bool unknown = is_unknown(task), passes = outcome->broken || task_may_pass(error) || awaits_space;
@@ -163,19 +162,9 @@ static void conclude(struct task *task)
 void task_ended(struct exchange *exchange)
 {
 	struct task *task = (struct task *)exchange;
-	struct client *client = exchange->client;
-	char before[sizeof client->sentence];
-	task->is_held = client->early_ms != 0;
-	if (task->is_held)
-		return;
-	/* Trouble that may pass, such as the lack of a leader, is true of all calls, and explains their timeouts. */
-	const bool is_private = task->is_early && !exchange->outcome.broken &&
-	                        !task_may_pass(outcome_error(&exchange->outcome));
-	if (is_private)
-		memcpy(before, client->sentence, sizeof before);
-	conclude(task);
-	if (is_private)
-		client_recall(client, before);
+	task->is_held = exchange->client->early_ms != 0;
+	if (!task->is_held)
+		conclude(task);
 }
 
 void *task_unpack(const struct task *task, const struct ProtobufCMessageDescriptor *descriptor)
@@ -193,8 +182,9 @@ static void start(struct task *task)
 {
 	struct client *client = task->exchange.client;
 	const uint64_t now_ms = client_now(client);
-	struct server *server = client->early_ms != 0
-	                                ? client->view.exchange.server
+	struct server *server = client->early_ms != 0 ? client->view.exchange.server
+	                        : task->kind->seed
+	                                ? roster_seed(client)
 	                                : roster_pick(client, task->kind->leader, task->error != 0 ? task->asked : 0);
 	if (server == NULL || task->is_held)
 		return;

@@ -204,6 +204,10 @@ static void take(struct view *view, const Clog__V1__State *told)
 	state->full = told->full;
 	service_printable_copy(view->full_cause, sizeof view->full_cause, told->full_cause);
 	state->full_cause = view->full_cause[0] != '\0' ? view->full_cause : NULL;
+	service_printable_copy(view->health_name, sizeof view->health_name, told->health);
+	service_printable_copy(view->health.text, sizeof view->health.text, told->health_text);
+	view->health.name = view->health_name;
+	state->server_health = view->health_name[0] != '\0' ? &view->health : NULL;
 	state->level = told->level > state->level ? told->level : state->level;
 	state->condition = service_condition_of(told->condition);
 	state->certificate_until_s = told->certificate_until_s;
@@ -218,7 +222,8 @@ static void take(struct view *view, const Clog__V1__State *told)
 static void set_denied(struct client *client, bool denied)
 {
 	client->table.news |= denied || client->service.denial != NULL;
-	client->service.denial = denied ? memcpy(client->view.denial, client->sentence, sizeof client->sentence) : NULL;
+	client->service.denial = denied ? memcpy(client->view.denial, client->cause.text, sizeof client->cause.text)
+	                                : NULL;
 }
 
 /* Whether a State hides the one log that the options name. That log then stays in the table, as withheld. */
@@ -318,8 +323,7 @@ static void ended(struct exchange *exchange)
 		server->refuses = true;
 	if (error != 0) {
 		client->ready_error = error;
-		client_say(client, server,
-		           exchange->outcome.message[0] != '\0' ? exchange->outcome.message : strerror(-error));
+		exchange_say(exchange, view->asked);
 	}
 	if (error == -EACCES && !exchange->outcome.broken && view->known && roster_decides(client, view->asked))
 		set_denied(client, true);

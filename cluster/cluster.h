@@ -39,7 +39,6 @@ struct cluster;
 #define CLUSTER_CHORE_AGAIN_MS 250          /* a segment could not be prepared: after that long it is tried again */
 #define CLUSTER_CHORE_TELL_MS 60000         /* and after that long it is told of again */
 #define CLUSTER_DEADLINE_MS 10000           /* default; an append that is not committed by then is answered */
-#define CLUSTER_VOTERS_MAX 7                /* members that vote */
 #define CLUSTER_VOTERS 5                    /* default; standbys are made voters up to that many */
 #define CLUSTER_PIECE_SIZE (1u << 20)       /* bytes of frames in one message to a follower, but for one larger frame */
 #define CLUSTER_SEEDS_MAX 16                /* addresses that a new member tries */

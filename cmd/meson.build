@@ -1,7 +1,7 @@
 cyaml_dep = [dependency('libcyaml'), dependency('yaml-0.1')]
 
 # What clogd is told, apart, so that it can be tested.
-options_lib = static_library('options', 'options/options.c', 'options/options_help.c', 'options/config.c', 'options/guess.c', 'options/init.c', 'daemon/folders.c', 'options/misread.c', 'options/owner.c', 'options/process.c',
+options_lib = static_library('options', 'options/options.c', 'options/options_help.c', 'options/config.c', 'options/guess.c', 'options/init.c', 'daemon/folders.c', 'options/misread.c', 'options/owner.c', 'options/portable.c', 'options/process.c',
   'options/options_address.c', 'options/options_render.c', 'options/stop.c', 'options/writing.c', include_directories: root,
   implicit_include_directories: false, dependencies: [error_dep, errand_dep, service_dep, acceptor_dep, cyaml_dep])
 options_dep = declare_dependency(link_with: options_lib, dependencies: [error_dep, service_dep, cyaml_dep])
@@ -19,8 +19,11 @@ lifecycle_lib = static_library('lifecycle', 'lifecycle/background.c', 'lifecycle
 lifecycle_dep = declare_dependency(link_with: lifecycle_lib,
   dependencies: [options_dep, fs_dep, service_dep, observe_dep, error_dep, uv_dep, systemd_dep])
 
-clogd = executable('clogd', 'daemon/clogd.c', 'daemon/disk.c', 'daemon/leave.c', 'daemon/member.c', 'daemon/memory.c', 'daemon/open_files.c', 'daemon/places.c',
-  'daemon/check.c', 'daemon/fusermount.c', 'daemon/ports.c', 'daemon/preflight.c', 'daemon/reload.c', 'daemon/renew.c', 'daemon/running.c', 'daemon/tracing.c', include_directories: root,
+commit = vcs_tag(input: 'options/commit.c.in', output: 'commit.c', fallback: 'unknown',
+  command: ['git', '-C', meson.project_source_root(), '--git-dir=.git', 'describe', '--always', '--dirty', '--exclude=*'])
+
+clogd = executable('clogd', commit, 'daemon/clogd.c', 'daemon/disk.c', 'daemon/leave.c', 'daemon/member.c', 'daemon/memory.c', 'daemon/open_files.c', 'daemon/places.c',
+  'daemon/check.c', 'daemon/fusermount.c', 'daemon/ports.c', 'daemon/preflight.c', 'daemon/reload.c', 'daemon/renew.c', 'daemon/report.c', 'daemon/running.c', 'daemon/tracing.c', include_directories: root,
   implicit_include_directories: false, install: true,
   dependencies: [options_dep, access_dep, channel_dep, cluster_dep, fs_dep, http_dep, kafka_dep, rpc_dep, service_dep, auth_dep, observe_dep,
     tls_dep, trace_send_dep, error_dep, uv_dep, lifecycle_dep])
@@ -39,7 +42,7 @@ clog_commands_lib = static_library('clog_commands', 'append/append_lines.c', 'ap
   'commands/clog_group.c', 'commands/topic_text.c', 'tool/topics.c',
   'consume/consume.c', 'consume/dead_letter.c', 'consume/handler.c', 'consume/handler_input.c',
   'consume/input_file.c', 'consume/input_fs.c', 'consume/input_rewind.c', 'consume/job_end.c', 'consume/job_hold.c',
-  'consume/job_take.c', 'consume/jobs.c', 'consume/outcome.c', 'consume/relay.c', 'consume/sidecar.c', link_with: consumer_lib,
+  'consume/job_take.c', 'consume/jobs.c', 'consume/outcome.c', 'consume/reason.c', 'consume/relay.c', 'consume/sidecar.c', link_with: consumer_lib,
   include_directories: root, implicit_include_directories: false,
   dependencies: [options_dep, lifecycle_dep, fs_dep, log_dep, service_dep, auth_dep, channel_dep, error_dep, uv_dep, jansson_dep, record_json_dep,
     dependency('libcrypto')])
@@ -56,7 +59,8 @@ help_texts = custom_target('help_texts', input: ['../docs/commands.py', 'tool/co
   depend_files: '../service/flags.h',
   command: [find_program('python3'), '-B', '@INPUT0@', '--texts', '@OUTPUT@'])
 
-clog = executable('clog', help_texts, 'backup/backup_check.c', 'backup/backup_fetch.c', 'backup/backup_gap.c', 'backup/backup_jobs.c',
+clog = executable('clog', help_texts, commit, 'report/clog_report.c', 'report/redact.c',
+  'backup/backup_check.c', 'backup/backup_fetch.c', 'backup/backup_gap.c', 'backup/backup_jobs.c',
   'backup/backup_kept.c', 'backup/backup_list.c', 'backup/backup_match.c',
   'commands/client_files.c', 'commands/clog.c', 'commands/clog_backup.c', 'commands/cert_notes.c', 'commands/clog_cert.c', 'commands/clog_cluster.c', 'commands/clog_member.c',
   'commands/clog_compression.c', 'commands/clog_ids.c',

@@ -6,8 +6,8 @@ _clog_words() {
   local words
   case $1/$2 in
     # begin words: made by docs/commands.py
-    /) words='append read tail key mount bench log trim retain reader queue topic group status member transfer compression ids cluster token acl cert backup restore verify recover help version --server --tls --token-file --log --quiet --version' ;;
-    help/) words='append read tail key mount bench log trim retain reader queue topic group status member transfer compression ids cluster token acl cert backup restore verify recover help version options' ;;
+    /) words='append read tail key mount bench log trim retain reader queue topic group status report member transfer compression ids cluster token acl cert backup restore verify recover help version --server --tls --token-file --log --quiet --version' ;;
+    help/) words='append read tail key mount bench log trim retain reader queue topic group status report member transfer compression ids cluster token acl cert backup restore verify recover help version options' ;;
     append/*) words='--lines --split --end-lines --wait --null --key --header --time --due --id --at --json --server --tls --token-file --quiet' ;;
     read/*) words='--since --until --kept -n -f --follow --offsets --json --text --reader --exec --jobs --attempts --dead-letter --server --tls --token-file --quiet' ;;
     tail/*) words='-n --records --from -f --follow --offsets --json --text --server --tls --token-file --quiet' ;;
@@ -29,6 +29,7 @@ _clog_words() {
     group/) words='list show move keep pause resume remove --server --tls --token-file' ;;
     group/*) words='--json --since first end yes no --server --tls --token-file --quiet' ;;
     status/*) words='--json --server --tls --token-file --quiet' ;;
+    report/*) words='--server --tls --token-file --quiet' ;;
     member/) words='list remove role --mount --server --tls --token-file' ;;
     member/*) words='--json --mount voter standby spare --server --tls --token-file --quiet' ;;
     transfer/*) words='--mount --server --tls --token-file --quiet' ;;

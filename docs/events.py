@@ -64,7 +64,7 @@ def code(words: list[str]) -> str:
 def table(head: str, lines: list[list[str]]) -> list[str]:
     """A table in Markdown; head has the columns' names, with bars between."""
     return [f"| {head} |", "|" + " --- |" * (head.count("|") + 1),
-            *(f"| {' | '.join(line)} |".replace("|  |", "| |") for line in lines)]
+            *("|" + "".join(f" {cell} |" if cell else " |" for cell in line) for line in lines)]
 
 
 def event_table(watched: bool, level: str) -> list[str]:
@@ -82,12 +82,16 @@ def metric_table(kind: str) -> list[str]:
 
 
 def page(text: str) -> str:
-    """The page with the first table under each of these headings made anew."""
     tables = {"### Errors": event_table(True, "e"), "### Warnings": event_table(True, "w"),
               "## Other errors": event_table(False, "e"), "## Other warnings": event_table(False, "w"),
               "## Information": event_table(False, "i"), "### Gauges": metric_table("gauge"),
               "### Counters": metric_table("counter"), "### Histograms": metric_table("histogram")}
     assert all(event.levels[0] != "i" for event in events() if event.watched), "no table has such an event"
+    return fill_tables(text, tables)
+
+
+def fill_tables(text: str, tables: dict[str, list[str]]) -> str:
+    """The text with the first table under each of these headings made anew."""
     lines: list[str] = []
     fresh: list[str] = []
     for line in text.splitlines():

@@ -685,6 +685,24 @@ paths:
           description: The counts, modulo 2^32. The object is empty if the leader does not report them, or the reader is not used as a work queue.
           content: {application/json: {schema: {type: object, properties: {term: {type: integer, minimum: 0}, done: {type: integer, minimum: 0}, failed: {type: integer, minimum: 0}}}}}
         default: {$ref: "#/components/responses/Error"}
+  /v1/logs/{log}/readers/{reader}/handled:
+    parameters: [{$ref: "#/components/parameters/Log"}, {$ref: "#/components/parameters/LogId"}, {$ref: "#/components/parameters/Reader"}]
+    get:
+      summary: Lists the records that the reader has handled, which are all below its offset and some ranges above it.
+      parameters: [{name: from, in: query, schema: {$ref: "#/components/schemas/Number"}, description: The lowest offset of a range to list.}]
+      responses:
+        "200":
+          description: The ranges are sorted. If there are more, pass next_offset as from.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [offset, ranges]
+                properties:
+                  offset: {$ref: "#/components/schemas/Number"}
+                  ranges: {type: array, items: {type: object, required: [first, last], properties: {first: {$ref: "#/components/schemas/Number"}, last: {$ref: "#/components/schemas/Number"}}}}
+                  next_offset: {$ref: "#/components/schemas/Number"}
+        default: {$ref: "#/components/responses/Error"}
   /v1/logs/{log}/readers/{reader}/delivery:
     parameters: [{$ref: "#/components/parameters/Log"}, {$ref: "#/components/parameters/LogId"}, {$ref: "#/components/parameters/Reader"}]
     get:
@@ -1003,7 +1021,7 @@ components:
   securitySchemes:
     token: {type: http, scheme: bearer, description: A clog token or a JSON Web Token.}
   responses:
-    Error: {description: The request failed., headers: {Clog-Unconfirmed: {$ref: "#/components/headers/Unconfirmed"}}, content: {application/json: {schema: {$ref: "#/components/schemas/Error"}}}}
+    Error: {description: The request failed., headers: {Clog-Refusal: {description: "The name of the cause, such as NO_SUCH_KEY.", schema: {type: string}}, Clog-Unconfirmed: {$ref: "#/components/headers/Unconfirmed"}}, content: {application/json: {schema: {$ref: "#/components/schemas/Error"}}}}
   schemas:
     Number: {type: integer, format: int64, minimum: 0, maximum: 9223372036854775807}
     Base64: {type: string, format: byte}

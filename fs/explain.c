@@ -7,6 +7,7 @@
 
 #include <errno.h>
 #include <linux/fuse.h>
+#include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -30,8 +31,11 @@ static void compose(struct fs *fs, uid_t user, int error, const char *cause, con
                     char text[static REFUSALS_LINE_SIZE])
 {
 	struct explain *const explain = &fs->explain;
-	if (cause == NULL && error == -EACCES && explain->denied == user && explain->denial[0] != '\0')
-		cause = explain->denial;
+	if (cause == NULL && error == -EACCES && explain->denied == user && explain->denial[0] != '\0') {
+		(void)snprintf(text, REFUSALS_LINE_SIZE, "%s", explain->denial); /* a local user's has its advice */
+		explain->denial[0] = '\0';
+		return;
+	}
 	if (cause == NULL && error == -EACCES && fs->service->denial != NULL) {
 		(void)snprintf(text, REFUSALS_LINE_SIZE, "the server denies this mount: %s; %s", fs->service->denial,
 		               "put a valid token or certificate in place of the mount's");
@@ -39,7 +43,7 @@ static void compose(struct fs *fs, uid_t user, int error, const char *cause, con
 	}
 	if (cause == NULL && error == -EIDRM && service_withholds(fs->service, SERVICE_WITHHELD_LOGS))
 		cause = "the log or reader was removed, or the mount's certificate or token has lost its rights on it";
-	const bool advises = usual->advice != NULL && (cause == NULL || strchr(cause, ';') == NULL);
+	const bool advises = usual->advice != NULL;
 	(void)snprintf(text, REFUSALS_LINE_SIZE, "%s%s%s", cause != NULL ? cause : usual->cause, advises ? "; " : "",
 	               advises ? usual->advice : "");
 	explain->denial[0] = '\0';
@@ -54,6 +58,19 @@ void explain_note(struct fs *fs, uid_t user, uint64_t node, const char *path, in
 	compose(fs, user, error, cause, &usual, text);
 	refusals_note(&fs->refusals, user, path != NULL ? path : own, "%s", text);
 	fs->current.is_explained = fs->current.is_explained || fs->current.uid == user;
+}
+
+void explain_warn(struct fs *fs, uid_t user, uint64_t node, const char *name, const char *format, ...)
+{
+	char path[PATH_SIZE];
+	char text[REFUSALS_LINE_SIZE];
+	va_list args;
+	va_start(args, format);
+	(void)vsnprintf(text, sizeof text, format, args);
+	va_end(args);
+	write_path(fs, node, name, path);
+	refusals_warn(&fs->refusals, user, hash_name(node_log(&fs->keep, node), format, strlen(format)) | 1, path,
+	              text);
 }
 
 void explain_seeking(fuse_req_t req, uint64_t folder, const char *name)
@@ -80,7 +97,7 @@ static void write_line(struct fs *fs, const struct fuse_ctx *caller, const struc
 {
 	const enum node_kind kind = node_kind(request->node);
 	const enum node_kind named = request->name != NULL ? node_find(kind, request->name) : NODE_NONE;
-	const struct reason usual = reasons_find(request->opcode, named != NODE_NONE ? named : kind, error);
+	struct reason usual = reasons_find(request->opcode, named != NODE_NONE ? named : kind, error);
 	char path[PATH_SIZE], text[REFUSALS_LINE_SIZE];
 	/* Programs look for .git and the like in every folder. */
 	const bool is_probe = error == -ENOENT && request->name != NULL && request->name[0] == '.' && kind != NODE_KEYS;
@@ -92,6 +109,8 @@ static void write_line(struct fs *fs, const struct fuse_ctx *caller, const struc
 	/* mv and touch look again for a name that they could not make. That must not bury the reason. */
 	const bool looks_again = fs->explain.is_unmade && fs->explain.maker == caller->pid &&
 	                         fs->explain.made == subject;
+	if (cause != NULL && request->has_advice)
+		usual.advice = NULL;
 	compose(fs, caller->uid, error, cause, &usual, text);
 	if (usual.weight == REASON_REFUSAL)
 		refusals_note(&fs->refusals, caller->uid, path, "%s", text);
@@ -110,6 +129,6 @@ void explain_answer(fuse_req_t req, int error, const char *cause)
 		write_line(fs, caller, &request, error, cause);
 	if (fs->explain.maker == caller->pid && request.opcode != FUSE_LOOKUP)
 		fs->explain.is_unmade = true;
-	fs->current.is_explained = false;
+	fs->current.is_explained = fs->current.has_advice = false;
 	fs->current.name = NULL;
 }

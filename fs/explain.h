@@ -1,4 +1,4 @@
-/* explain: writes the line in status/errors for a request that fails.
+/* explain: writes the line in status/errors for a request that fails, or that is probably a mistake.
  *
  * reply_refusal calls explain_answer for every error, so none goes unexplained. The request gets the first of:
  *
@@ -8,7 +8,7 @@
  * 4. the sentence of the access check that has just failed;
  * 5. the usual cause of that error for that operation and file (reasons.h).
  *
- * A cause has its next step after a semicolon. One that has none gets the advice from reasons.h. */
+ * The advice from reasons.h follows, except after explain_note without an error, and after reply_refusal_of. */
 #ifndef CLOG_FS_EXPLAIN_H
 #define CLOG_FS_EXPLAIN_H
 
@@ -28,6 +28,7 @@ struct current {
 	uid_t uid;
 	const char *name; /* in the folder `node`; NULL if the request has none, or has waited */
 	bool is_explained;
+	bool has_advice;                /* its cause ends with the next step */
 	const struct fuse_req *focused; /* of wait_focus */
 };
 
@@ -45,6 +46,10 @@ void explain_answer(struct fuse_req *req, int error, const char *cause);
 /* Writes a line ahead of the answer, for a refusal that may have no request any more, such as a late commit. The cause
  * may be NULL, and so may the path if it is that of the node. */
 void explain_note(struct fs *fs, uid_t user, uint64_t node, const char *path, int error, const char *cause);
+/* Warns of a request that has succeeded, but is probably a mistake. `name` is one in the folder `node`, or NULL. The line
+ * replaces the user's earlier one with the same format and log, so that a busy program pushes out no refusal. */
+__attribute__((format(printf, 5, 6))) void explain_warn(struct fs *fs, uid_t user, uint64_t node, const char *name,
+                                                        const char *format, ...);
 /* A request looks this name up. That settles an earlier miss: it either finds the name, or gets a new line. */
 void explain_seeking(struct fuse_req *req, uint64_t folder, const char *name);
 /* A request is about to make this name, so the failed lookup before it was no mistake. */

@@ -229,7 +229,7 @@ mode_t access_mode(const struct fs *fs, enum node_kind kind);
 int reply_errno(int error);
 /* Answers with an error, and leaves its cause in the caller's status/errors (explain.h). NULL: the usual cause. */
 void reply_refusal(fuse_req_t req, int error, const char *cause);
-/* The same for a request about a name in a folder, which is forgotten while the request waits. */
+/* The same about a name in a folder, which is forgotten while the request waits. A cause has its own advice. */
 void reply_refusal_of(fuse_req_t req, const char *name, int error, const char *cause);
 /* Passes on an outcome: an error with its usual cause, or, when it is 0, success and no more. */
 void reply_error(fuse_req_t req, int error);

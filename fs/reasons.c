@@ -244,7 +244,7 @@ static bool lies_in(enum node_kind kind, enum node_kind place)
 struct reason reasons_find(uint32_t opcode, enum node_kind kind, int error)
 {
 	const uint64_t operation = opcode == FUSE_RENAME2 ? OP(RENAME) : UINT64_C(1) << (opcode < 64 ? opcode : 0);
-	const char *const message = service_error(error)->message;
+	const char *const message = refusal_of(error)->sentence;
 	const char *const cause = message != NULL ? message : strerror(-error);
 	for (const struct row *row = rows; row < rows + sizeof rows / sizeof rows[0]; row++)
 		if (row->error == -error && (row->operations & operation) != 0 && lies_in(kind, row->place))

@@ -36,8 +36,11 @@ void reply_refusal(fuse_req_t req, int error, const char *cause)
 
 void reply_refusal_of(fuse_req_t req, const char *name, int error, const char *cause)
 {
-	if (req != NULL && error != 0)
-		((struct fs *)fuse_req_userdata(req))->current.name = name;
+	if (req != NULL && error != 0) {
+		struct current *const current = &((struct fs *)fuse_req_userdata(req))->current;
+		current->name = name;
+		current->has_advice = true;
+	}
 	reply_refusal(req, error, cause);
 }
 

@@ -56,7 +56,7 @@ const char *submit_reason(int status)
 	/* The table's sentence is a member's answer to a client. Here the client is this mount. */
 	if (status == -EREMCHG)
 		return "the cluster was replaced by a restore or recovery";
-	const char *const message = service_error(status)->message;
+	const char *const message = refusal_of(status)->sentence;
 	return message != NULL ? message : strerror(-status);
 }
 
@@ -79,7 +79,7 @@ void submit_explain(struct fs *fs, const struct handle *handle, int status)
 	if (status == -EDQUOT)
 		observe_event(OBSERVE_WARNING, "append_capped", OBSERVE_TEXT("log", log.name),
 		              OBSERVE_NUMBER("uid", handle->opener.uid), OBSERVE_NUMBER("cap", log.cap),
-		              OBSERVE_TEXT("advice", service_error(status)->advice),
+		              OBSERVE_TEXT("advice", refusal_of(status)->http_advice),
 		              OBSERVE_TEXT("reason", service_excess_blame(fs->service, status, log.id, &log, &reader)
 		                                             ? service_excess_print(&log, &reader, cause)
 		                                             : reason));

@@ -167,9 +167,6 @@ static inline uint64_t service_deadline(const struct service_patience *patience,
 	return timeout_ms == SERVICE_NEVER ? SERVICE_NEVER : now_ms + timeout_ms;
 }
 
-/* A static sentence that says why an append or a command was refused at once, or NULL if the status says it all. */
-const char *service_reason(struct service *service, int status);
-
 /* Calls cb once, as soon as an append that was refused with -EAGAIN may be tried again. Each interface registers one
  * callback at a time, and at most SERVICE_READY_MAX can be registered. */
 void service_ready(struct service *service, void (*cb)(void *arg), void *arg);

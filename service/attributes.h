@@ -11,9 +11,6 @@
 
 #define SERVICE_ATTRIBUTES_SIZE_MAX (64u << 10) /* bytes of a record's attributes, encoded */
 #define SERVICE_HEADERS_MAX 64u                 /* of a record */
-/* Why attributes were refused with -E2BIG. */
-#define SERVICE_ATTRIBUTES_TOO_LARGE                                                                                   \
-	"too many headers (at most 64), or key and headers too large (at most 64 KiB combined)"
 
 /* Borrowed bytes. NULL data means null, which differs from empty. */
 struct service_bytes {

@@ -108,6 +108,11 @@ int service_change_merge(struct service *service, struct service_command *comman
 
 /* ---- Warning ---- */
 
+bool service_log_has_keys(const struct service_log *log)
+{
+	return log->compact && service_log_start(log) < log->next_offset;
+}
+
 static const char *warning_of_keys(struct service *service, const struct service_command *command)
 {
 	const bool switches = command->kind == SERVICE_COMPACT;

@@ -67,7 +67,11 @@ const char *service_change_warning(struct service *service, const struct service
 bool service_delay_is_overtaken(uint64_t delay_ns, bool keep, uint64_t retain_ns);
 
 /* A sentence that says why a command's retention or delivery settings are invalid, as far as this service knows; else
- * NULL. It is static or in `text`, of SERVICE_REASON_SIZE bytes. service_log_reason calls this for -EINVAL. */
+ * NULL. It is static or in `text`, of SERVICE_REASON_SIZE bytes. service_explain calls this for -EINVAL. */
 const char *service_change_flaw(struct service *service, const struct service_command *command, char *text);
+/* A warning for one who turns `compact` off in a log that service_log_has_keys, if service_change_warning has none. */
+#define SERVICE_KEYS_ENDED                                                                                             \
+	"'compact' is off, so the keys cannot be read, and a later retention or trim can delete their current values"
+bool service_log_has_keys(const struct service_log *log);
 
 #endif

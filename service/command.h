@@ -31,7 +31,7 @@ _Static_assert(SERVICE_SPARE == 2, "other versions use these numbers: add new on
 struct service_command;
 typedef void (*service_command_cb)(struct service_command *command, void *arg);
 
-/* Each kind has a row in command.c. 0 to 6 are CommandRequest.kind on the wire; the order of the others means
+/* Each kind has a row in commands.def. 0 to 6 are CommandRequest.kind on the wire; the order of the others means
  * nothing. */
 enum service_command_kind {
 	SERVICE_END = 0,      /* finds the log's end, as of the call or later */
@@ -94,6 +94,10 @@ enum service_command_kind {
 	SERVICE_COMMAND_KINDS
 };
 
+/* For a switch: the labels of all commands that set a flag. */
+#define SERVICE_FLAG_CASE(kind, ...) case SERVICE_##kind:
+#define SERVICE_FLAG_CASES SERVICE_LOG_FLAGS(SERVICE_FLAG_CASE) SERVICE_READER_FLAGS(SERVICE_FLAG_CASE)
+
 /* The result of a SERVICE_CHECK_COMPACTION. The numbers are CommandResponse.value on the wire. */
 enum service_check {
 	SERVICE_CHECK_PASSED = 0,
@@ -124,14 +128,32 @@ enum service_right {
 	SERVICE_RIGHT_LOCK, /* consume or produce */
 };
 
+/* What the answer to a command lists. */
+enum service_listing {
+	SERVICE_LISTS_NOTHING,
+	SERVICE_LISTS_READERS,
+	SERVICE_LISTS_HOLDERS, /* in `holders` */
+	SERVICE_LISTS_JOBS,    /* in `failing` */
+	SERVICE_LISTS_LOCKS,   /* in `locks` */
+};
+
+/* What older versions lack, in words for a message. */
+#define SERVICE_FEATURE_LOGS "multiple logs or named readers"
+#define SERVICE_FEATURE_QUEUES "work queues"
+#define SERVICE_FEATURE_KEYS "compaction"
+#define SERVICE_FEATURE_JOBS "retry and delay settings, pausing readers or managing failing jobs"
+#define SERVICE_FEATURE_LOCKS "locks"
+
 struct service_command_row {
 	const char *name;   /* the command's name in events */
 	const char *method; /* its gRPC method's path; NULL: it is sent as a CommandRequest; empty: not in gRPC */
 	enum service_subject subject;
 	enum service_right right; /* the minimum; service_command_right may require more */
+	unsigned level;           /* the first format level whose members know the command */
+	const char *feature;      /* what members that do not know the command lack */
 	bool read_only;
-	bool repeatable;         /* it is safe to repeat after an unknown outcome */
-	unsigned level;          /* the first format level whose members know the command */
+	bool once; /* it must not be repeated after an unknown outcome */
+	enum service_listing listing;
 	const char *flag, *word; /* if it sets a flag (flags.h): the flag's name, and clog's word for it; else NULL */
 	unsigned bit;
 };
@@ -187,6 +209,8 @@ struct service_command {
 	uint64_t member;
 	const char *name; /* of a log, a new reader, or the group of a COMMIT */
 	struct pool_user user; /* the principal that has asked; gate_judge and gate_commit set it */
+	struct clog_error
+		*cause; /* NULL, or where a client puts the server's refusal; its code is 0 if there is none */
 	/* The arguments. Check the kind before you read one. The largest is first, so an initializer zeroes all. */
 	union {
 		struct service_delivery delivery; /* DELIVERY */
@@ -305,14 +329,7 @@ unsigned service_command_level(const struct service_command *command);
  * run; and to raise the cluster's format level. */
 enum service_right service_command_right(struct service *service, const struct service_command *command);
 
-/* A static sentence that says why a command about a member (SET_ROLE, REMOVE, TRANSFER) ended with that status. NULL
- * for other commands, or if strerror says enough. */
-const char *service_member_reason(enum service_command_kind kind, int status);
-
-/* A sentence that says why a command failed with that status, if the cause is a log, a reader, a name or the format
- * level; else NULL. The sentence is static or in text, and never contains the command's `name`. */
-#define SERVICE_REASON_SIZE 512u
-const char *service_log_reason(struct service *service, const struct service_command *command, int status,
-                               char text[SERVICE_REASON_SIZE]);
+/* What a member lacks that is too old for the command with these arguments, for a message. Static. */
+const char *service_command_feature(const struct service_command *command);
 
 #endif

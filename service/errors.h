@@ -1,27 +1,29 @@
-/* What each negative errno of the service means, and what each interface calls it: a part of service.h. */
+/* Why the service has refused a request: a part of service.h. base/error/refusals.def has the names and sentences. */
 #ifndef CLOG_SERVICE_ERRORS_H
 #define CLOG_SERVICE_ERRORS_H
 
+#include "base/error/error.h"
+
 #include <errno.h>
 #include <stdbool.h>
-#include <stddef.h>
 
-struct service_error {
-	int code;            /* a negative errno */
-	const char *name;    /* "ENOENT" */
-	int http, grpc;      /* the HTTP and gRPC status codes; 0: that interface does not report this errno */
-	const char *message; /* a sentence without a full stop */
-	const char *advice;  /* what an HTTP client can do */
-};
+struct service;
+struct service_command;
 
-/* These look up an error by its negative errno, or by a name such as "ENOENT". Static; all zero if it is unknown. */
-const struct service_error *service_error(int code);
-const struct service_error *service_error_named(const char *name, size_t size);
+#define SERVICE_REASON_SIZE CLOG_ERROR_TEXT_SIZE /* bytes of a sentence, its NUL included */
 
 /* Whether a request that failed with this code may still take effect. After any other error nothing happened. */
 static inline bool service_unknown(int code)
 {
 	return code == -ETIMEDOUT || code == -ECONNABORTED;
 }
+
+/* Sets `cause` to the name and sentence of a command's failure with that status. The command may be NULL for any other
+ * request. Returns false if the errno is all that is known; then it sets the errno's usual cause. At a client, some
+ * causes are known only to the server (client_cause). The sentence never contains the command's `name`. */
+bool service_explain(struct service *service, const struct service_command *command, int status,
+                     struct clog_error *cause);
+/* The same for a read or change of a key. */
+bool service_explain_key(int status, struct clog_error *cause);
 
 #endif

@@ -169,44 +169,10 @@ enum service_condition service_condition_of(uint32_t number)
 	return number < SERVICE_CONDITIONS ? (enum service_condition)number : SERVICE_STALLED;
 }
 
-void service_health(const struct service_state *state, struct service_health *health)
+/* The states in which appends work, and the cluster can spare a member. */
+static void say_warning(struct service_health *health, const struct service_state *state)
 {
-	health->ready = state->failure == 0 && !state->removed && state->leader != 0 &&
-	                conditions[state->condition].ready;
-	if (state->failure != 0)
-		say(health, "failed", "this member is refusing appends after a fatal error: %s",
-		    strerror(-state->failure));
-	else if (state->no_server != NULL)
-		say(health, "no_server", "cannot reach any server: %s", state->no_server);
-	else if (state->removed)
-		say(health, "removed", "this member was removed from the cluster and no longer accepts appends");
-	else if (state->duplicate != NULL && state->duplicate[0] != '\0')
-		say(health, "duplicate",
-		    "this member is running twice: the clogd at %s uses a copy of the same data folder; stop one of "
-		    "the two",
-		    state->duplicate);
-	else if (state->condition == SERVICE_STRAY || state->condition == SERVICE_DISK_HUNG ||
-	         state->condition == SERVICE_DISABLED)
-		say_condition(health, state->condition);
-	else if (state->probation)
-		say_condition(health, SERVICE_ON_PROBATION);
-	else if (state->leader == 0)
-		say(health, "no_leader", "the cluster has no leader; appends will wait until one is elected");
-	else if (state->full && state->full_cause != NULL)
-		say(health, conditions[SERVICE_DISK_FULL].name, "%s; %s", conditions[SERVICE_DISK_FULL].own,
-		    state->full_cause);
-	else if (state->full)
-		say_condition(health, SERVICE_DISK_FULL);
-	else if (state->condition != SERVICE_WELL)
-		say_condition(health, state->condition);
-	else if (state->behind)
-		say(health, "behind", "timed out asking the leader for the latest offsets");
-	else if (state->voters_away > 0)
-		say_away(health, state);
-	else if (state->weak_condition != SERVICE_WELL)
-		say(health, "voter_behind", "member '%s' %s; keep all other members running", state->weak,
-		    conditions[state->weak_condition].other);
-	else if (state->certificate_refusal != NULL && state->certificate_refusal[0] != '\0')
+	if (state->certificate_refusal != NULL && state->certificate_refusal[0] != '\0')
 		say_refusal(health, state);
 	else if (state->clock_ahead_s != 0)
 		say_clock(health, state->clock_ahead_s);
@@ -224,7 +190,57 @@ void service_health(const struct service_state *state, struct service_health *he
 		say(health, "withheld", "withheld: %s", service_withheld_sentence(SERVICE_WITHHELD_ROLES));
 	else
 		say(health, "ok", "ok");
-	if (state->failure == 0 && !state->removed && (state->leader == 0 || state->behind)) {
+}
+
+void service_health(const struct service_state *state, struct service_health *health)
+{
+	/* A client takes its server's word, which covers states that it cannot derive. Older servers send none. */
+	const bool is_servers = state->server_health != NULL && state->no_server == NULL;
+	health->ready = state->failure == 0 && !state->removed && state->leader != 0 &&
+	                conditions[state->condition].ready;
+	if (state->failure != 0)
+		say(health, "failed", "this member is refusing appends after a fatal error: %s",
+		    strerror(-state->failure));
+	else if (state->no_server != NULL)
+		say(health, "no_server", "cannot reach any server: %s", state->no_server);
+	else if (is_servers)
+		say(health, state->server_health->name, "%s", state->server_health->text);
+	else if (state->removed)
+		say(health, "removed", "this member was removed from the cluster and no longer accepts appends");
+	else if (state->duplicate != NULL && state->duplicate[0] != '\0')
+		say(health, "duplicate",
+		    "this member is running twice: the clogd at %s uses a copy of the same data folder; stop one of "
+		    "the two",
+		    state->duplicate);
+	else if (state->condition == SERVICE_STRAY || state->condition == SERVICE_DISK_HUNG ||
+	         state->condition == SERVICE_DISABLED)
+		say_condition(health, state->condition);
+	else if (state->probation)
+		say_condition(health, SERVICE_ON_PROBATION);
+	else if (state->leader == 0 && state->awaited != NULL)
+		say(health, "no_leader",
+		    "this member has no cluster yet, and is waiting for %s; start them, or check that they can reach "
+		    "it",
+		    state->awaited);
+	else if (state->leader == 0)
+		say(health, "no_leader", "the cluster has no leader; appends will wait until one is elected");
+	else if (state->full && state->full_cause != NULL)
+		say(health, conditions[SERVICE_DISK_FULL].name, "%s; %s", conditions[SERVICE_DISK_FULL].own,
+		    state->full_cause);
+	else if (state->full)
+		say_condition(health, SERVICE_DISK_FULL);
+	else if (state->condition != SERVICE_WELL)
+		say_condition(health, state->condition);
+	else if (state->behind)
+		say(health, "behind", "timed out asking the leader for the latest offsets");
+	else if (state->voters_away > 0)
+		say_away(health, state);
+	else if (state->weak_condition != SERVICE_WELL)
+		say(health, "voter_behind", "member '%s' %s; keep all other members running", state->weak,
+		    conditions[state->weak_condition].other);
+	else
+		say_warning(health, state);
+	if (state->failure == 0 && !state->removed && !is_servers && (state->leader == 0 || state->behind)) {
 		const size_t size = strlen(health->text);
 		snprintf(health->text + size, sizeof health->text - size, "; reads may be stale");
 	}

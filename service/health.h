@@ -33,7 +33,8 @@ _Static_assert(SERVICE_READ_HUNG == 11, "other versions use these numbers: add n
 enum service_condition service_condition_of(uint32_t number);
 
 struct service_health {
-	/* static: "ok", or the name of the worst problem, as docs/reference/health.md lists them */
+	/* "ok", or the name of the worst problem, as docs/reference/health.md lists them. Static, except that a client
+	 * borrows its server's until the loop goes on. */
 	const char *name;
 	bool ready;       /* appends can be sent to the member */
 	char text[SERVICE_HEALTH_SIZE]; /* "ok", or a sentence that says what is wrong */

@@ -45,10 +45,6 @@ struct service_id {
 #define SERVICE_ID_INVALID "invalid id: expected 1 to 255 bytes"
 /* for the rest of the request, */
 #define SERVICE_ID_EXCLUDES "an id cannot be combined with an expected offset, a lock or a session"
-/* with -ENOPROTOOPT, */
-#define SERVICE_IDS_OFF "append ids are off in this cluster; an administrator turns them on with 'clog ids on'"
-/* and with -ETOOMANYREFS. */
-#define SERVICE_IDS_FULL "too many append ids in the window (at most 8,000,000)"
 
 /* Whether an id may have this many bytes. */
 static inline bool service_id_fits(size_t size)

@@ -270,12 +270,3 @@ int service_key_change(struct service *service, struct service_key_change *chang
 	const int step = service_key_change_reads(change) ? begin_try(change) : send_records(change, NULL);
 	return go_on(change, step) ? SERVICE_DONE : SERVICE_PENDING;
 }
-
-const char *service_key_reason(int status)
-{
-	if (status == -ENOENT)
-		return "no such key";
-	if (status == -ENOLCK)
-		return "the lock on the key was lost";
-	return status == -EEXIST ? "the key does not have the expected version" : NULL;
-}

@@ -114,7 +114,4 @@ int service_key_change(struct service *service, struct service_key_change *chang
 /* Whether the change looks a key up, so that its answer reveals something of the log. */
 bool service_key_change_reads(const struct service_key_change *change);
 
-/* A static sentence for a failed read or change of a key, where service_error's would speak of offsets; else NULL. */
-const char *service_key_reason(int status);
-
 #endif

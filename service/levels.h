@@ -30,7 +30,7 @@ void service_version_copy(char to[SERVICE_VERSION_SIZE], const char *from);
 const char *service_level_outlook(struct service *service, char text[SERVICE_LEVEL_TEXT_SIZE]);
 
 struct service_command;
-/* A sentence that says why a SERVICE_RAISE failed with that status, or NULL. service_log_reason calls this. */
+/* A sentence that says why a SERVICE_RAISE failed with that status, or NULL. service_explain calls this. */
 const char *service_level_reason(struct service *service, const struct service_command *command, int status,
                                  char *text);
 

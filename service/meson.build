@@ -1,6 +1,6 @@
 service_lib = static_library('service',
   'attributes.c', 'backlog.c',
-  'batch.c', 'budget.c', 'change.c', 'command.c', 'cursor.c', 'errors.c', 'figures.c', 'health.c',
+  'batch.c', 'budget.c', 'change.c', 'command.c', 'cursor.c', 'explain.c', 'figures.c', 'health.c',
   'keys.c', 'levels.c', 'locks.c', 'logs.c', 'mounts.c', 'range.c', 'refresh.c', 'service.c', 'times.c', 'withheld.c',
   'readers/activity.c', 'readers/delivery.c', 'readers/letters.c', 'readers/queue.c', 'readers/readers.c',
   'readers/due.c', 'readers/early.c', 'readers/excess.c', 'readers/notes.c', 'readers/shift.c',

@@ -10,6 +10,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+struct clog_error;
 struct service;
 
 #define SERVICE_READ_SIZE_MAX (1u << 20) /* the most bytes that one read can ask for */
@@ -98,6 +99,7 @@ struct service_read {
 	bool kept;
 	struct service_bytes key, prefix; /* borrowed until the answer */
 	struct pool_user user;            /* the principal for which the caller reads */
+	struct clog_error *cause;         /* as in service_command */
 	/* The answer. Reads see only committed records: -ENOENT past them (a stream gives 0 bytes), -ESTALE for trimmed
 	 * ones, -EIO for a checksum failure, -ENOMEM. After a restart, a member does not know at first whether its last
 	 * records are committed. A read of those waits until it does (service_state.settled), or fails with -ETIMEDOUT,

@@ -6,20 +6,8 @@
 
 #include <assert.h>
 #include <errno.h>
-#include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
-
-#define SERVICE_SETTING_OVERHEAD 16u /* bytes that each setting counts for besides its key and value */
-
-const char *service_reason(struct service *service, int status)
-{
-	struct service_state state;
-	if (status != -ESHUTDOWN)
-		return NULL;
-	service_state(service, &state);
-	return state.removed ? "this member was removed from the cluster" : NULL;
-}
 
 bool service_is_key(const char *key, size_t size)
 {
@@ -32,47 +20,20 @@ bool service_is_key(const char *key, size_t size)
 	return true;
 }
 
-const char *service_full_sentence(struct service *service, const struct service_command *command)
+/* The label in the event limit_reached of the fixed limit that a refusal stands for, or NULL. */
+static const char *limit_of(enum refusal refusal)
 {
-	struct service_setting all[SERVICE_SETTINGS_MAX];
-	const bool sets = command->kind == SERVICE_SET;
-	if (!sets && command->kind != SERVICE_IDS)
-		return "the cluster is out of disk space";
-	const size_t found = service_settings(service, all, SERVICE_SETTINGS_MAX);
-	const char *const key = sets ? command->set.key : SERVICE_IDS_KEY;
-	const size_t size = sets ? command->set.size : (size_t)snprintf(NULL, 0, "%" PRIu64, command->window_ms);
-	size_t count = 1, sum = strlen(key) + size + SERVICE_SETTING_OVERHEAD;
-	for (size_t i = 0; i < found && i < SERVICE_SETTINGS_MAX; i++) {
-		if (strcmp(all[i].key, key) == 0)
-			continue;
-		count++;
-		sum += strlen(all[i].key) + all[i].size + SERVICE_SETTING_OVERHEAD;
-	}
-	return count > SERVICE_SETTINGS_MAX || sum > SERVICE_SETTINGS_SIZE_MAX ? SERVICE_SETTINGS_FULL
-	                                                                       : "the cluster is out of disk space";
-}
-
-const char *service_member_reason(enum service_command_kind kind, int status)
-{
-	if (service_command_row(kind)->subject != SERVICE_OF_MEMBER)
-		return NULL;
-	switch (status) {
-	case -ENOENT:
-		return "no such member";
-	case -EINVAL:
-		return kind == SERVICE_TRANSFER
-		               ? "only a voter can become the leader; make the member a voter first"
-		               : NULL;
-	case -EBUSY:
-		return "the cluster still needs that member, or another membership change is in progress";
-	case -EHOSTUNREACH:
-		return "cannot reach the leader or the specified member; nothing was changed";
-	case -EAGAIN:
-		return "the member is still catching up, or the server is busy; nothing was changed, so try again";
-	case -ENOSPC:
-		return "the cluster already has the maximum number of voters; make one of them a standby first";
-	case -ETIMEDOUT:
-		return "timed out; the outcome is unknown (the change may still take effect)";
+	switch (refusal) {
+	case REFUSAL_TOO_MANY_LOGS:
+		return "logs";
+	case REFUSAL_TOO_MANY_READERS:
+		return "readers";
+	case REFUSAL_TOO_MANY_MARKS:
+		return "marks";
+	case REFUSAL_TOPIC_SETTINGS_FULL:
+		return "topic_settings";
+	case REFUSAL_SETTINGS_FULL:
+		return "settings";
 	default:
 		return NULL;
 	}
@@ -80,21 +41,12 @@ const char *service_member_reason(enum service_command_kind kind, int status)
 
 void service_command_report(struct service *service, const struct service_command *command)
 {
-	char unused[SERVICE_REASON_SIZE]; /* the sentences for these errors are static */
-	const bool of_readers = service_command_has_readers(service_command_row(command->kind));
-	struct pool_rule rule = {.error = command->status};
-	if (rule.error == -EMLINK || rule.error == -EOVERFLOW) {
-		if (rule.error == -EMLINK)
-			rule.name = of_readers ? "readers" : "logs";
-		else
-			rule.name = of_readers ? "marks" : "topic_settings";
-		rule.text = service_log_reason(service, command, rule.error, unused);
-	} else if (rule.error == -ENOSPC && command->kind == SERVICE_SET &&
-	           strcmp(service_full_sentence(service, command), SERVICE_SETTINGS_FULL) == 0) {
-		rule = (struct pool_rule){"settings", SERVICE_SETTINGS_FULL, -ENOSPC};
-	}
-	if (rule.text != NULL)
-		pool_refuse_fixed(&rule, &command->user);
+	struct clog_error cause;
+	if (command->status != 0 && service_explain(service, command, command->status, &cause) &&
+	    limit_of(cause.refusal) != NULL)
+		pool_refuse_fixed(
+			&(struct pool_rule){limit_of(cause.refusal), refusal_row(cause.refusal)->sentence, cause.code},
+			&command->user);
 }
 
 static bool has_valid_configs(const struct service_command *command)

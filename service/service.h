@@ -30,6 +30,7 @@ struct clog_error;
 
 #define SERVICE_ADDRESS_SIZE 264           /* bytes of HOST:PORT, its NUL included */
 #define SERVICE_MEMBERS_MAX 16             /* members of a cluster, whatever their role */
+#define SERVICE_VOTERS_MAX 7               /* of those, the ones that vote */
 #define SERVICE_AWAY_SIZE 256u             /* bytes of the names of voters that cannot be reached, the NUL included */
 
 /* What asynchronous calls return besides errors. */
@@ -104,6 +105,9 @@ struct service_state {
 	 * likewise. A member leaves it NULL, because not every caller may see it: use gate_space_cause. */
 	const char *full_cause;
 	uint32_t disk_reader; /* at a member: the id of the reader that is to blame if the disk is full; 0: none */
+	const char *awaited;  /* the addresses that a member waits for to found a cluster, borrowed likewise; or NULL */
+	const struct service_health
+		*server_health; /* at a client: its server's, borrowed likewise; NULL if that is ok */
 };
 void service_state(struct service *service, struct service_state *state);
 
@@ -171,12 +175,6 @@ struct service_setting {
  * member's log when it started. A member that has not got the log as far as where it came in does not know them yet
  * (settings_known), nor does a spare, ever. Borrowed until the loop goes on. */
 size_t service_settings(struct service *service, struct service_setting *settings, size_t capacity);
-struct service_command;
-/* Says of a command that was refused for want of room (-ENOSPC) where there is none: among the settings, or on the disks. Static. */
-const char *service_full_sentence(struct service *service, const struct service_command *command);
-#define SERVICE_SETTINGS_FULL                                                                                          \
-	"too many cluster settings, including tokens (at most 512, or 64 KiB in total); revoke tokens you no longer "  \
-	"need"
 
 /* A number for those who watch over a member, under the name that its metrics have for it (base/observe/metrics.def). Figures of
  * one name differ in the label's value. */

@@ -62,7 +62,7 @@ static bool is_any_or_name(const char *text)
 
 static int fail(unsigned line, const char *reason, struct clog_error *err)
 {
-	return clog_error_set(err, -EINVAL, "line %u: %s", line, reason);
+	return clog_error_as(err, REFUSAL_INVALID_RULE, "line %u: %s", line, reason);
 }
 
 /* Cuts the blanks off at both ends. */

@@ -1,6 +1,7 @@
 #include "base/auth/keys.h"
 
 #include "base/auth/key_set.h"
+#include "base/error/advice.h"
 #include "base/error/error.h"
 #include "base/fileset/fileset.h"
 
@@ -95,7 +96,7 @@ static int add(void *arg, const char *kid, EVP_PKEY *pkey, struct clog_error *er
 static int take_key(struct reading *reading, const char *kid, const char *text, size_t size, struct clog_error *err)
 {
 	if (memmem(text, size, "PRIVATE KEY", strlen("PRIVATE KEY")) != NULL)
-		return clog_error_set(
+		return clog_error_advised(
 			err, -EINVAL,
 			"%s: contains a private key, which only the issuer should have; use the public key",
 			reading->path);

@@ -107,6 +107,7 @@ int channel_split(const char *address, char host[CHANNEL_HOST_SIZE], char port[C
 	const char *host_text, *port_text;
 	size_t host_size;
 	const char *fault = find_parts(address, &host_text, &host_size, &port_text);
+	const bool has_bad_port = fault == NULL && port_text[0] != '\0' && port_fault(port_text) != NULL;
 	if (fault == NULL)
 		fault = port_fault(port_text);
 	if (fault == NULL) {
@@ -118,7 +119,8 @@ int channel_split(const char *address, char host[CHANNEL_HOST_SIZE], char port[C
 	if (fault == NULL)
 		return 0;
 	bool long_one = strlen(address) > SHOWN_SIZE;
-	return clog_error_set(err, -EINVAL, "%.*s%s: %s", SHOWN_SIZE, address, long_one ? "..." : "", fault);
+	clog_error_set(err, -EINVAL, "%.*s%s: %s", SHOWN_SIZE, address, long_one ? "..." : "", fault);
+	return clog_error_name(err, -EINVAL, has_bad_port ? REFUSAL_INVALID_PORT : REFUSAL_NONE);
 }
 
 int channel_look_up(const char *listen, struct sockaddr_storage *address, struct clog_error *err)

@@ -10,6 +10,7 @@
 #include <stdint.h>
 #include <sys/socket.h>
 
+#include "base/error/refusal.h"
 #include "base/tls/tls.h"
 
 struct clog_error;
@@ -92,7 +93,7 @@ int channel_connect(struct channel **channel, struct channels *channels, const s
 int channel_accept(struct channel **channel, struct channels *channels, struct uv_stream_s *listener,
                    struct tls_context *tls, enum tls_side side, const struct channel_ops *ops, void *arg);
 /* The next two decide about a client that does not speak TLS. Call one of them right after channel_accept, or neither: then
- * a channel under TLS is closed with CHANNEL_NO_TLS, and a plain one serves it.
+ * a channel under TLS is closed with REFUSAL_PEER_LACKS_TLS, and a plain one serves it.
  *
  * Serves such a client, although the channel has TLS. Its first byte tells which it speaks. */
 void channel_allow_plain(struct channel *channel);
@@ -100,9 +101,10 @@ void channel_allow_plain(struct channel *channel);
  * client of HTTP/1 or HTTP/2 gets CHANNEL_REFUSED, with the sentence as its body. */
 void channel_refuse_plain(struct channel *channel, const char *sentence);
 #define CHANNEL_REFUSED "HTTP/1.1 403 Forbidden\r\n" /* the first line of that answer */
-#define CHANNEL_NO_TLS "the peer does not use TLS"   /* a sentence of `closed` */
 /* Right after channel_accept: keeps a plain one from opening and from reading. Later: lets it. */
 void channel_hold(struct channel *channel, bool held);
+/* During `closed`: the name of the cause, if it has one. */
+enum refusal channel_failure(const struct channel *channel);
 /* Whether its bytes travel without TLS. Only when opened. */
 bool channel_is_plain(const struct channel *channel);
 /* Ends it: what was written is given to the kernel as far as that takes it, and nothing is called any more. NULL is

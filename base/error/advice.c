@@ -1,15 +1,27 @@
 #include "base/error/advice.h"
 
 #include <errno.h>
+#include <stdarg.h>
 #include <stdio.h>
-#include <string.h>
 
 int clog_error_advise(struct clog_error *err, int code, const char *advice)
 {
-	if (code == 0 || err == NULL || advice == NULL || strstr(err->text, "; ") != NULL)
+	if (code == 0 || err == NULL || advice == NULL || err->has_advice)
 		return code;
-	const size_t size = strlen(err->text);
-	snprintf(err->text + size, sizeof err->text - size, "; %s", advice);
+	clog_error_wrap(err, err, "%s; %s", err->text, advice);
+	err->has_advice = true;
+	return code;
+}
+
+int clog_error_advised(struct clog_error *err, int code, const char *format, ...)
+{
+	if (err == NULL)
+		return code;
+	*err = (struct clog_error){.code = code, .has_advice = true};
+	va_list args;
+	va_start(args, format);
+	(void)vsnprintf(err->text, sizeof err->text, format, args);
+	va_end(args);
 	return code;
 }
 

@@ -4,10 +4,13 @@
 
 #include "base/error/error.h"
 
-/* Appends "; ADVICE" to the text, unless code is 0, err or advice is NULL, or it has advice already. Returns code. */
+/* Appends "; ADVICE" to the text, unless code is 0, err or advice is NULL, or has_advice is set. Returns code. */
 int clog_error_advise(struct clog_error *err, int code, const char *advice);
 
-/* Does the same with the usual remedy for the errno of a folder that cannot be created or used. */
+/* Like clog_error_set, for a sentence that ends with its own advice. */
+int clog_error_advised(struct clog_error *err, int code, const char *format, ...) __attribute__((format(printf, 3, 4)));
+
+/* Calls clog_error_advise with the usual remedy for the errno of a folder that cannot be created or used. */
 int clog_error_advise_folder(struct clog_error *err, int code);
 
 #endif

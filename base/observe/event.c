@@ -198,6 +198,7 @@ void observe_event_fields(enum observe_level level, const char *event, const str
 	const int saved_errno = errno;
 	char line[EVENT_LINE_SIZE_MAX];
 	const size_t size = event_format(line, clock_ns(CLOCK_REALTIME), level, event, fields, count);
+	recent_put(line, size);
 	FILE *stream = atomic_load(&output);
 	if (stream == NULL) {
 		writer_put(line, size);

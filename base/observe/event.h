@@ -13,5 +13,7 @@ size_t event_format(char line[static EVENT_LINE_SIZE_MAX], uint64_t time_ns, enu
                     const char *event, const struct observe_field *fields, size_t count);
 /* The syslog priority of such a line. Any other line is an error's sentence. */
 int event_priority(const char *line, size_t size);
+/* recent.c: keeps a copy of a line, with its newline, for observe_recent. */
+void recent_put(const char *line, size_t size);
 
 #endif

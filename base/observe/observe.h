@@ -76,6 +76,11 @@ void observe_finish(void);
 /* Writes a sentence to stderr, as `program: sentence`, after the events before it. Control bytes become question marks. */
 void observe_say(const char *program, const char *sentence);
 
+/* Copies the latest events of this process, oldest first, and returns their size. Once there are enough, they fill at
+ * least about half of the buffer. */
+#define OBSERVE_RECENT_SIZE (64U << 10)
+size_t observe_recent(char text[OBSERVE_RECENT_SIZE]);
+
 /* ---- Metrics ----
  *
  * base/observe/metrics.def has their names, types and meaning. */

@@ -1,6 +1,8 @@
 /* folder: finds the files in a folder of certificates, and checks the permissions of secrets. */
 #include "base/tls/private.h"
 
+#include "base/error/advice.h"
+
 #include <errno.h>
 #include <limits.h>
 #include <stdio.h>
@@ -50,6 +52,6 @@ int tls_secret_check(const struct stat *found, const char *path, struct clog_err
 	const mode_t others = found->st_mode & (S_IRWXG | S_IRWXO);
 	if (others == 0 || (found->st_uid == 0 && others == S_IRGRP))
 		return 0;
-	return clog_error_set(err, -EACCES, "%s is accessible to other users; run chmod 600 on it%s", path,
-	                      found->st_uid == 0 ? " (or 640, to let its group read it)" : "");
+	return clog_error_advised(err, -EACCES, "%s is accessible to other users; run chmod 600 on it%s", path,
+	                          found->st_uid == 0 ? " (or 640, to let its group read it)" : "");
 }

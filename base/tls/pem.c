@@ -26,7 +26,7 @@ static int path_of(char path[PATH_MAX], const char *folder, const char *name, st
 int tls_folder_make(const char *folder, struct clog_error *err)
 {
 	if (mkdir(folder, 0700) != 0 && errno != EEXIST)
-		return clog_error_set(err, -errno, "%s: cannot create the folder: %s", folder, strerror(errno));
+		return clog_error_path(err, -errno, "%s: cannot create the folder", folder);
 	return tls_folder_lock(folder, err);
 }
 
@@ -34,7 +34,7 @@ int tls_folder_lock(const char *folder, struct clog_error *err)
 {
 	int fd = open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	if (fd < 0)
-		return clog_error_set(err, -errno, "%s: %s", folder, strerror(errno));
+		return clog_error_path(err, -errno, "%s", folder);
 	if (flock(fd, LOCK_EX | LOCK_NB) == 0)
 		return fd;
 	int rc = errno == EWOULDBLOCK ? -EBUSY : -errno;
@@ -77,8 +77,11 @@ static int take_text(const struct fileset *files, const char *name, const char *
 	int rc = fileset_find(files, name, &file);
 	if (rc == -EINVAL)
 		return clog_error_set(err, -EBADMSG, "%s is not a regular file", path);
-	if (rc != 0)
-		return clog_error_set(err, rc, "%s: %s", path, fileset_reason(rc));
+	if (rc != 0) {
+		const bool lacks_ca = (rc == -ENOENT || rc == -ENOTDIR) && strncmp(name, "ca", strlen("ca")) == 0;
+		clog_error_set(err, rc, "%s: %s", path, fileset_reason(rc));
+		return clog_error_name(err, rc, lacks_ca ? REFUSAL_NO_CA_FILE : clog_error_of_path(rc));
+	}
 	if (file->attr.st_size > TLS_FILE_SIZE_MAX)
 		return clog_error_set(err, -EFBIG, "%s is too large (at most %u bytes)", path, TLS_FILE_SIZE_MAX);
 	rc = secret ? tls_secret_check(&file->attr, path, err) : 0;

@@ -82,10 +82,8 @@ static int check_trusted(const struct tls_authority *authority, const char *fold
 		found = found || X509_cmp(sk_X509_value(trusted, i), authority->certificate) == 0;
 	sk_X509_pop_free(trusted, X509_free);
 	return found ? 0
-	             : clog_error_set(
-			       err, -EACCES,
-			       "cannot renew with this CA: %s/%s trusts only a different CA",
-			       folder, name);
+	             : clog_error_as(err, REFUSAL_OTHER_CA,
+	                             "cannot renew with this CA: %s/%s trusts only a different CA", folder, name);
 }
 
 /* Checks that the CA can renew the certificate with its existing key, and that this would extend its validity. */
@@ -106,7 +104,7 @@ static int check_kept_key(const struct tls_authority *authority, X509 *old, cons
 	struct clog_error why;
 	int rc = tls_pem_read_key(&(struct tls_source){folder}, key_name, &key, &why);
 	if (rc != 0) /* a missing key is fine: it may be on another machine */
-		return rc == -ENOENT ? 0 : clog_error_set(err, rc, "%s", why.text);
+		return rc == -ENOENT ? 0 : clog_error_wrap(err, &why, "%s", why.text);
 	if (X509_check_private_key(old, key) != 1)
 		rc = clog_error_set(err, -EACCES,
 		                    "%s/%s does not match the certificate in %s; use --new-key to replace both", folder,
@@ -123,8 +121,9 @@ static int renew(const struct tls_authority *authority, const struct tls_renewal
 	if (rc != 0)
 		return rc;
 	if (strcmp(summary.identity.cluster, authority->cluster) != 0)
-		return clog_error_set(err, -EACCES, "%s is for the cluster '%s', but the CA is for the cluster '%s'",
-		                      folder, summary.identity.cluster, authority->cluster);
+		return clog_error_as(err, REFUSAL_OTHER_CA,
+		                     "%s is for the cluster '%s', but the CA is for the cluster '%s'", folder,
+		                     summary.identity.cluster, authority->cluster);
 	rc = check_trusted(authority, folder, err);
 	if (rc == 0 && !renewal->new_key)
 		rc = check_kept_key(authority, old, folder, err);

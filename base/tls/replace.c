@@ -39,7 +39,7 @@ static int follow_link(char path[PATH_MAX], struct clog_error *err)
 	if (lstat(path, &link) != 0 || !S_ISLNK(link.st_mode))
 		return 0;
 	if (realpath(path, target) == NULL || stat(target, &found) != 0)
-		return clog_error_set(err, -errno, "%s: %s", path, strerror(errno));
+		return clog_error_path(err, -errno, "%s", path);
 	if (strstr(target, "/..") != NULL) /* the kubelet keeps a secret's versions in folders named "..*" */
 		return clog_error_set(
 			err, -EROFS,
@@ -93,13 +93,13 @@ static int stage_text(struct file *file, BIO *text, struct clog_error *err)
 	const int fd = open(file->staged, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC,
 	                    file->certificates != NULL ? 0644 : 0600);
 	if (fd < 0)
-		return clog_error_set(err, -errno, "%s: %s", file->staged, strerror(errno));
+		return clog_error_path(err, -errno, "%s", file->staged);
 	int rc = replaces ? inherit_access(fd, file, &old) : 0;
 	if (rc != 0)
 		clog_error_set(err, rc, "%s: cannot preserve the file's owner and permissions: %s", file->path,
 		               strerror(-rc));
 	else if ((rc = write_all(fd, text)) != 0)
-		clog_error_set(err, rc, "%s: cannot write the file: %s", file->path, strerror(-rc));
+		clog_error_path(err, rc, "%s: cannot write the file", file->path);
 	close(fd);
 	return rc;
 }
@@ -134,7 +134,7 @@ static int sync_parent(const struct file *file, struct clog_error *err)
 	const int rc = fd >= 0 && fsync(fd) == 0 ? 0 : -errno;
 	if (fd >= 0)
 		close(fd);
-	return rc == 0 ? 0 : clog_error_set(err, rc, "%s: cannot write the file: %s", file->path, strerror(-rc));
+	return rc == 0 ? 0 : clog_error_path(err, rc, "%s: cannot write the file", file->path);
 }
 
 static int replace(struct file *files, size_t count, const char *folder, bool follow, struct clog_error *err)

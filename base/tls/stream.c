@@ -102,10 +102,12 @@ static int explain_failure(struct tls_stream *stream, struct clog_error *err)
 	if (trust == TLS_NO_IDENTITY)
 		return clog_error_set(err, -EACCES, "%s", no_name);
 	if (trust != X509_V_OK)
-		return clog_error_set(err, -EACCES, "the peer's certificate is not trusted: %s",
-		                      X509_verify_cert_error_string(trust));
+		return clog_error_as(err,
+		                     trust == X509_V_ERR_CERT_HAS_EXPIRED ? REFUSAL_CERTIFICATE_EXPIRED
+		                                                          : REFUSAL_CERTIFICATE_UNTRUSTED,
+		                     "the peer's certificate is not trusted: %s", X509_verify_cert_error_string(trust));
 	if (!SSL_is_init_finished(stream->ssl) && is_first_record_plain(code))
-		return clog_error_set(err, -EPROTO, "the peer does not use TLS");
+		return clog_error_refuse(err, REFUSAL_PEER_LACKS_TLS);
 	if (ERR_GET_REASON(code) == SSL_R_PEER_DID_NOT_RETURN_A_CERTIFICATE)
 		return clog_error_set(err, -EACCES, "the peer did not present a certificate");
 	if (ERR_GET_REASON(code) == SSL_R_UNSUPPORTED_PROTOCOL ||
@@ -114,7 +116,9 @@ static int explain_failure(struct tls_stream *stream, struct clog_error *err)
 		                      stream->side == TLS_ACCEPT_ANYBODY_1_2 ? " or 1.2" : "");
 	/* Reasons of 1000 and up are alerts: what the other side has to say. */
 	const char *who = ERR_GET_REASON(code) > 1000 ? "TLS alert from the peer" : "TLS";
-	return clog_error_set(err, -EPROTO, "%s: %s", who, tls_reason());
+	const bool has_expired = ERR_GET_REASON(code) == SSL_R_SSLV3_ALERT_CERTIFICATE_EXPIRED;
+	clog_error_set(err, -EPROTO, "%s: %s", who, tls_reason());
+	return clog_error_name(err, -EPROTO, has_expired ? REFUSAL_CERTIFICATE_EXPIRED : REFUSAL_NONE);
 }
 
 /* What a call that gave result means: -EAGAIN for one that waits for bytes. */

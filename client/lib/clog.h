@@ -52,6 +52,9 @@ void clog_close(struct clog_log *log);
 /* What was wrong when the last call failed, for a person: which server, and what it said; may be empty. Valid until the next
  * call. */
 const char *clog_sentence(const struct clog_log *log);
+/* The name of that cause, for a program: "NO_SUCH_KEY". docs/reference/errors.md lists them. Static; empty if the last call
+ * has succeeded, or the cause has no name. Later versions may give a more exact name. */
+const char *clog_refusal(const struct clog_log *log);
 /* Whether an append that failed so may yet be found in the log: 1 or 0. */
 int clog_unknown(int error);
 
@@ -432,8 +435,9 @@ int clog_worker_fail(struct clog_worker *worker, const char *reason);
 int clog_worker_working(struct clog_worker *worker);
 /* Hands the record back as a failed attempt, if there is one, without waiting. It comes again after a delay. */
 void clog_worker_hand_back(struct clog_worker *worker);
-/* As clog_sentence. */
+/* As clog_sentence and clog_refusal. */
 const char *clog_worker_sentence(const struct clog_worker *worker);
+const char *clog_worker_refusal(const struct clog_worker *worker);
 /* Hands back likewise, and closes the worker. NULL is allowed. */
 void clog_worker_close(struct clog_worker *worker);
 

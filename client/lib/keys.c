@@ -13,15 +13,13 @@ static_assert(CLOG_KEY_ANY == SERVICE_VERSION_ANY && CLOG_KEY_ABSENT == SERVICE_
                       CLOG_KEY_PRESENT == SERVICE_VERSION_SOME,
               "conditions are passed on");
 
-/* Ends a library call. `reason`, or a known error's text, replaces the client's message, which may be out of date. */
-static int leave(struct clog_log *log, const struct signals *signals, int status, const char *reason)
+/* Ends a library call. What is known of an error replaces the client's message, which may be out of date. */
+static int leave(struct clog_log *log, const struct signals *signals, int status)
 {
+	struct clog_error cause;
 	lib_leave(log, signals, status);
-	if (reason == NULL)
-		reason = status == -E2BIG || status == -EMSGSIZE ? service_error(status)->message
-		                                                 : service_key_reason(status);
-	if (reason != NULL)
-		snprintf(log->sentence, sizeof log->sentence, "%s", reason);
+	if (service_explain_key(status, &cause) || status == -E2BIG || status == -EMSGSIZE)
+		log->cause = cause;
 	return status;
 }
 
@@ -32,13 +30,13 @@ int clog_key_get(struct clog_log *log, struct clog_bytes key, unsigned flags, st
 	const struct service_read read = {
 		.kind = SERVICE_KEY, .log = log->id, .key = lib_bytes(key), .fresh = (flags & CLOG_STALE) == 0};
 	struct signals signals;
-	lib_enter(log, &signals);
 	if (flags > CLOG_STALE)
-		return leave(log, &signals, -EINVAL, "invalid flags: expected 0 or CLOG_STALE");
+		return clog_error_set(&log->cause, -EINVAL, "invalid flags: expected 0 or CLOG_STALE");
+	lib_enter(log, &signals);
 	const int status = lib_read(log, &read);
 	if (status == 0)
 		lib_give(log, &log->read.record, log->read.data, record);
-	return leave(log, &signals, status, NULL);
+	return leave(log, &signals, status);
 }
 
 /* Fetches a page of keys, as a complete library call. After success the page needs service_read_end. It is moved out of
@@ -52,7 +50,7 @@ static int fetch_page(struct clog_log *log, struct service_read *page)
 		*page = log->read;
 		log->read_open = false;
 	}
-	return leave(log, &signals, status, NULL);
+	return leave(log, &signals, status);
 }
 
 int clog_key_list(struct clog_log *log, struct clog_bytes prefix, unsigned flags,
@@ -64,7 +62,7 @@ int clog_key_list(struct clog_log *log, struct clog_bytes prefix, unsigned flags
 	                            .size = PAGE_SIZE,
 	                            .fresh = (flags & CLOG_STALE) == 0};
 	struct service_read next = page;
-	snprintf(log->sentence, sizeof log->sentence, "invalid flags: expected 0 or CLOG_STALE");
+	clog_error_set(&log->cause, -EINVAL, "invalid flags: expected 0 or CLOG_STALE");
 	int status = flags > CLOG_STALE ? -EINVAL : fetch_page(log, &page);
 	for (bool more = status == 0; more;) {
 		struct service_key key;
@@ -102,15 +100,17 @@ static int change_key(struct clog_log *log, struct service_key_change *change, u
 	change->log = log->id;
 	lib_enter(log, &signals);
 	int status = service_key_change(log->service, change, take_change, log);
-	if (status == -EINVAL)
-		return leave(log, &signals, status, "the old and new keys are the same");
+	if (status == -EINVAL) {
+		leave(log, &signals, status);
+		return clog_error_set(&log->cause, status, "the old and new keys are the same");
+	}
 	if (status == SERVICE_PENDING)
 		lib_wait(log);
 	if (status >= 0)
 		status = change->status;
 	if ((status == 0 || status == -EEXIST) && version != NULL)
 		*version = change->offset;
-	return leave(log, &signals, status, NULL);
+	return leave(log, &signals, status);
 }
 
 int clog_key_put(struct clog_log *log, struct clog_bytes key, struct clog_bytes value,
@@ -125,9 +125,9 @@ int clog_key_put(struct clog_log *log, struct clog_bytes key, struct clog_bytes 
 	int status = attributes != NULL ? lib_attributes(&taken, attributes) : 0;
 	if (status == 0 && attributes != NULL && taken.null)
 		status = -EINVAL;
-	snprintf(log->sentence, sizeof log->sentence, "%s",
-	         status == -E2BIG ? SERVICE_ATTRIBUTES_TOO_LARGE
-	                          : "invalid flags: only CLOG_NEWLINE is allowed for a key's value");
+	clog_error_set(&log->cause, status, "%s",
+	               status == -E2BIG ? refusal_of(status)->sentence
+	                                : "invalid flags: only CLOG_NEWLINE is allowed for a key's value");
 	return status != 0 ? status : change_key(log, &change, version);
 }
 
@@ -170,7 +170,6 @@ int clog_expire_keys(struct clog_log *log, int on)
 
 int clog_compact_now(struct clog_log *log, uint64_t *first_offset)
 {
-	char text[SERVICE_REASON_SIZE];
 	struct service_command command;
 	struct service_log state;
 	struct signals signals;
@@ -179,6 +178,7 @@ int clog_compact_now(struct clog_log *log, uint64_t *first_offset)
 	const int status = rc == CLIENT_UNCHECKED ? 0 : rc;
 	if (first_offset != NULL && service_log(log->service, log->id, &state) == 0)
 		*first_offset = state.first_offset;
-	return leave(log, &signals, status,
-	             status != -EPROTONOSUPPORT ? service_log_reason(log->service, &command, status, text) : NULL);
+	leave(log, &signals, status);
+	lib_explain(log, &command, status);
+	return status;
 }

@@ -63,7 +63,7 @@ void lib_enter(struct clog_log *log, struct signals *signals)
 	uv_update_time(&log->loop);
 	give_back(log);
 	log->done = log->late = false;
-	log->sentence[0] = '\0';
+	lib_forget_cause(log);
 }
 
 void lib_wait(struct clog_log *log)
@@ -72,12 +72,28 @@ void lib_wait(struct clog_log *log)
 		uv_run(&log->loop, UV_RUN_ONCE);
 }
 
+void lib_take_cause(struct clog_log *log, int status)
+{
+	log->cause = *client_cause(log->client);
+	if (log->cause.code != status && !service_unknown(status) && status != -EHOSTUNREACH)
+		log->cause.refusal = REFUSAL_NONE; /* it is about an earlier call */
+	log->cause.code = status;
+}
+
+void lib_explain(struct clog_log *log, const struct service_command *command, int status)
+{
+	struct clog_error cause;
+	/* Only the server knows which member is too old. */
+	if (status != -EPROTONOSUPPORT && service_explain(log->service, command, status, &cause))
+		log->cause = cause;
+}
+
 int lib_leave(struct clog_log *log, const struct signals *signals, int status)
 {
-	if (status != 0 && log->client != NULL)
-		snprintf(log->sentence, sizeof log->sentence, "%s",
-		         status == -EIDRM || status == -EDOM ? service_error(status)->message
-		                                             : client_sentence(log->client));
+	if (status == -EIDRM || status == -EDOM)
+		clog_error_usual(&log->cause, status);
+	else if (status != 0 && log->client != NULL)
+		lib_take_cause(log, status);
 	lib_end_signals(signals);
 	return status;
 }
@@ -91,27 +107,28 @@ static void take_command(struct service_command *command, void *arg)
 
 int lib_command(struct clog_log *log, struct service_command *command)
 {
-	char text[SERVICE_REASON_SIZE];
+	struct clog_error cause = {0};
 	struct signals signals;
 	lib_enter(log, &signals);
+	command->cause = &cause;
 	log->status = service_command(log->service, command, take_command, log);
 	if (log->status == 0)
 		lib_wait(log);
+	command->cause = NULL;
+	client_recall(log->client, &cause);
 	const int status = lib_leave(log, &signals, log->status);
-	const char *const reason = service_log_reason(log->service, command, status, text);
-	if (reason != NULL && status != -EPROTONOSUPPORT) /* then the server's sentence names the member */
-		snprintf(log->sentence, sizeof log->sentence, "%s", reason);
+	lib_explain(log, command, status);
 	return status;
 }
 
 /* ---- Open and close ---- */
 
-static void take_ready(void *arg, int status, const char *sentence)
+static void take_ready(void *arg, int status, const struct clog_error *cause)
 {
 	struct clog_log *const log = arg;
 	log->status = status;
 	if (status != 0)
-		snprintf(log->sentence, sizeof log->sentence, "%s", sentence);
+		log->cause = *cause;
 	log->done = true;
 }
 
@@ -143,7 +160,7 @@ static int open_client(struct clog_log *log, const struct clog_options *options,
 	const int status = client_open(&log->client, &log->loop, &told, &err);
 	if (status != 0) {
 		log->client = NULL;
-		memcpy(log->sentence, err.text, sizeof log->sentence);
+		log->cause = err;
 		return status;
 	}
 	log->service = client_service(log->client);
@@ -188,7 +205,7 @@ int clog_open_log(struct clog_log **log, const struct clog_options *options, con
 	status = open_client(made, options, name != NULL ? name : SERVICE_DEFAULT_LOG_NAME);
 	if (status != 0) {
 		if (sentence != NULL)
-			memcpy(sentence, made->sentence, CLOG_SENTENCE_SIZE);
+			memcpy(sentence, made->cause.text, CLOG_SENTENCE_SIZE);
 		close_all(made);
 		free(made);
 	} else {
@@ -211,7 +228,13 @@ void clog_close(struct clog_log *log)
 
 const char *clog_sentence(const struct clog_log *log)
 {
-	return log->sentence;
+	return log->cause.text;
+}
+
+const char *clog_refusal(const struct clog_log *log)
+{
+	const char *const name = refusal_row(clog_error_refusal(&log->cause))->name;
+	return name != NULL ? name : "";
 }
 
 int clog_unknown(int error)
@@ -412,76 +435,4 @@ int clog_ends(struct clog_log *log, uint64_t *first_offset, uint64_t *next_offse
 	if (status == 0 && next_offset != NULL)
 		*next_offset = command.next_offset;
 	return status;
-}
-
-/* ---- Manage logs ---- */
-
-int clog_trim(struct clog_log *log, uint64_t offset)
-{
-	return lib_command(log, &(struct service_command){.kind = SERVICE_TRIM, .log = log->id, .offset = offset});
-}
-
-int clog_retain(struct clog_log *log, uint64_t bytes, uint64_t age_ns)
-{
-	struct service_command command = {.kind = SERVICE_RETAIN, .log = log->id, .retain = {bytes, age_ns}};
-	return lib_command(log, &command);
-}
-
-int clog_create(struct clog_log *log, const char *name)
-{
-	return lib_command(log, &(struct service_command){.kind = SERVICE_CREATE_LOG, .name = name});
-}
-
-int clog_remove(struct clog_log *log, const char *name)
-{
-	struct service_command find = {.kind = SERVICE_FIND_LOG, .name = name};
-	int status = lib_command(log, &find);
-	struct service_command command = {.kind = SERVICE_REMOVE_LOG, .log = (uint32_t)find.id};
-	if (status == 0)
-		status = lib_command(log, &command);
-	return status == -EIDRM ? -ENOENT : status;
-}
-
-struct listing {
-	struct clog_log *log;
-	int (*each)(const struct clog_info *info, void *arg);
-	void *arg;
-	uint32_t page;
-};
-
-static void take_page(void *arg, int status, const struct service_log *logs, size_t count, uint32_t next_page)
-{
-	struct listing *const listing = arg;
-	for (size_t i = 0; i < count && status == 0; i++) {
-		const struct clog_info info = {.name = logs[i].name,
-		                               .first_offset = logs[i].first_offset,
-		                               .next_offset = logs[i].next_offset,
-		                               .bytes = logs[i].stream_end - logs[i].stream_begin,
-		                               .retain_bytes = logs[i].retain_bytes,
-		                               .retain_ns = logs[i].retain_ns,
-		                               .whole_parts = logs[i].whole_parts,
-		                               .compact = logs[i].compact,
-		                               .expire_keys = logs[i].expire_keys,
-		                               .start_offset = service_log_start(&logs[i]),
-		                               .kept_count = logs[i].kept_count,
-		                               .kept_bytes = logs[i].kept_size,
-		                               .cap = logs[i].cap};
-		status = listing->each(&info, listing->arg);
-	}
-	listing->page = next_page;
-	listing->log->status = status;
-	listing->log->done = true;
-}
-
-int clog_list(struct clog_log *log, int (*each)(const struct clog_info *info, void *arg), void *arg)
-{
-	struct listing listing = {.log = log, .each = each, .arg = arg};
-	struct signals signals;
-	do {
-		lib_enter(log, &signals);
-		log->status = client_logs(log->client, listing.page, take_page, &listing);
-		if (log->status == 0)
-			lib_wait(log);
-	} while (lib_leave(log, &signals, log->status) == 0 && listing.page != 0);
-	return log->status;
 }

@@ -23,7 +23,7 @@ struct clog_log {
 	struct clog_header headers[CLOG_HEADERS_MAX];
 	bool done, late;
 	int status;
-	char sentence[CLOG_SENTENCE_SIZE];
+	struct clog_error cause; /* of the last call; all zero if it has succeeded */
 };
 
 /* Hides the SIGPIPE of a closed connection from the application. A library call blocks the signal in its thread, and
@@ -55,6 +55,15 @@ int lib_append(struct clog_log *log, struct service_target to, const struct serv
 int lib_command(struct clog_log *log, struct service_command *command);
 /* Looks up a log's reader by name, as a complete library call. -ENOENT if it does not exist. */
 int lib_find_reader(struct clog_log *log, const char *name, struct service_reader *reader);
+static inline void lib_forget_cause(struct clog_log *log)
+{
+	log->cause.code = 0;
+	log->cause.refusal = REFUSAL_NONE;
+	log->cause.text[0] = '\0';
+}
+/* Set the cause of a failed call: to what the client has heard; and to what is known of a command, if that is more. */
+void lib_take_cause(struct clog_log *log, int status);
+void lib_explain(struct clog_log *log, const struct service_command *command, int status);
 /* Closes a log on which a reader or worker failed to open. Copies the message to `sentence` unless it is NULL. */
 void lib_give_up(struct clog_log *log, int status, char sentence[CLOG_SENTENCE_SIZE]);
 

@@ -47,8 +47,7 @@ int lib_find_reader(struct clog_log *log, const char *name, struct service_reade
 	const int status = refresh(log);
 	if (status != 0 || service_reader_find(log->service, log->id, name, reader) == 0)
 		return status;
-	snprintf(log->sentence, sizeof log->sentence, "no such reader");
-	return -ENOENT;
+	return clog_error_as(&log->cause, REFUSAL_NO_SUCH_READER, "no such reader");
 }
 
 static int change(struct clog_log *log, const char *name, struct service_command *command)
@@ -207,7 +206,7 @@ void lib_give_up(struct clog_log *log, int status, char sentence[CLOG_SENTENCE_S
 {
 	if (sentence != NULL)
 		snprintf(sentence, CLOG_SENTENCE_SIZE, "%s",
-		         log->sentence[0] != '\0' ? log->sentence : strerror(-status));
+		         log->cause.text[0] != '\0' ? log->cause.text : strerror(-status));
 	clog_close(log);
 }
 

@@ -26,7 +26,7 @@ static int append(struct clog_log *log, struct service_target to, const struct s
 static int append_one(struct clog_log *log, uint64_t expected, const void *data, size_t size, uint64_t *offset)
 {
 	const uint32_t size_32 = (uint32_t)size;
-	log->sentence[0] = '\0';
+	lib_forget_cause(log);
 	if (size > CLOG_RECORD_SIZE_MAX)
 		return -EMSGSIZE;
 	const struct service_batch batch = {.data = data, .sizes = &size_32, .count = 1};
@@ -40,7 +40,7 @@ int clog_append(struct clog_log *log, const void *data, size_t size, uint64_t *o
 
 int clog_append_at(struct clog_log *log, uint64_t expected, const void *data, size_t size)
 {
-	log->sentence[0] = '\0';
+	lib_forget_cause(log);
 	return expected == SERVICE_ANYWHERE && size <= CLOG_RECORD_SIZE_MAX
 	               ? -ENXIO
 	               : append_one(log, expected, data, size, NULL);
@@ -87,8 +87,8 @@ static int append_batch(struct clog_log *log, struct service_target to, const st
 		    builder.data.size + builder.attributes.size + overhead > CLOG_BATCH_SIZE_MAX)
 			status = -EMSGSIZE;
 	}
-	snprintf(log->sentence, sizeof log->sentence, "%s",
-	         status == -E2BIG || status == -EDOM ? service_error(status)->message : "");
+	clog_error_set(&log->cause, status, "%s",
+	               status == -E2BIG || status == -EDOM ? refusal_of(status)->sentence : "");
 	if (status == 0)
 		status = append(log, to, &builder.batch, first_offset, repeated);
 	service_builder_finish(&builder);
@@ -109,8 +109,7 @@ int clog_append_once(struct clog_log *log, struct clog_bytes id, const struct cl
 	const struct service_target to = {.expected = SERVICE_ANYWHERE, .id = &service_id};
 	if (service_id_fits(id.size))
 		return append_batch(log, to, records, attributes, count, first_offset, repeated);
-	snprintf(log->sentence, sizeof log->sentence, "%s", SERVICE_ID_INVALID);
-	return -EINVAL;
+	return clog_error_set(&log->cause, -EINVAL, "%s", SERVICE_ID_INVALID);
 }
 
 int clog_append_many(struct clog_log *log, const struct clog_bytes *records, size_t count, uint64_t *first_offset)

@@ -18,7 +18,7 @@ int clog_reader_redrive_keys(struct clog_log *log, const char *name, struct clog
 	struct service_reader reader = {0};
 	int status = lib_find_reader(log, name, &reader);
 	if (status == 0 && find.name != NULL && (status = lib_command(log, &find)) == -ENOENT)
-		snprintf(log->sentence, sizeof log->sentence, "the dead-letter log does not exist");
+		clog_error_as(&log->cause, REFUSAL_NO_DEAD_LETTER_LOG, "the dead-letter log does not exist");
 	struct service_redrive run = {.from = find.name != NULL ? (uint32_t)find.id : SERVICE_REDRIVE_OWN,
 	                              .with_unlabelled = redrive->with_unlabelled != 0,
 	                              .offset = redrive->first,

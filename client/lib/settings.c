@@ -34,8 +34,7 @@ int clog_cap(struct clog_log *log, uint64_t bytes)
 
 static int refuse(struct clog_log *log, int status, const char *sentence)
 {
-	snprintf(log->sentence, sizeof log->sentence, "%.*s", (int)sizeof log->sentence - 1, sentence);
-	return status;
+	return clog_error_set(&log->cause, status, "%s", sentence);
 }
 
 #define FLAG_NAME(kind, field, ...) " " #field

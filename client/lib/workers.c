@@ -43,31 +43,36 @@ static void enter(struct clog_worker *worker, struct signals *signals)
 	keeper_enter(worker->keeper);
 }
 
-static const char *sentence_of(const struct clog_worker *worker, int status)
+static void explain(struct clog_log *log, int status)
 {
-	switch (status) {
-	case 0:
-		return "";
-	case -EAGAIN:
-		return "timed out waiting for a record";
-	case -EBUSY:
-		return "the previous record has not been acknowledged or released yet";
-	case -EINVAL:
-		return "the worker does not hold a record; take one first";
-	case -ECANCELED:
-		return "this worker no longer holds the record; it may have been given to another worker";
-	case -ETIMEDOUT:
-		return "timed out waiting for the cluster to confirm the request; it may still take effect";
-	case -EIDRM:
-		return "the reader was removed";
-	default:
-		return client_sentence(worker->log->client);
+	static const struct {
+		int error;
+		enum refusal refusal;
+		const char *sentence;
+	} rows[] = {
+		{0, REFUSAL_NONE, ""},
+		{EAGAIN, REFUSAL_NO_RECORD_YET, "timed out waiting for a record"},
+		{EBUSY, REFUSAL_INVALID_REQUEST, "the previous record has not been acknowledged or released yet"},
+		{EINVAL, REFUSAL_INVALID_REQUEST, "the worker does not hold a record; take one first"},
+		{ECANCELED, REFUSAL_JOB_LOST,
+	         "this worker no longer holds the record; it may have been given to another worker"},
+		{ETIMEDOUT, REFUSAL_TIMED_OUT,
+	         "timed out waiting for the cluster to confirm the request; it may still take effect"},
+		{EIDRM, REFUSAL_READER_REMOVED, "the reader was removed"},
+	};
+	for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+		if (rows[i].error == -status) {
+			clog_error_set(&log->cause, status, "%s", rows[i].sentence);
+			log->cause.refusal = rows[i].refusal;
+			return;
+		}
 	}
+	lib_take_cause(log, status);
 }
 
 static int leave(struct clog_worker *worker, const struct signals *signals, int status)
 {
-	snprintf(worker->log->sentence, sizeof worker->log->sentence, "%s", sentence_of(worker, status));
+	explain(worker->log, status);
 	keeper_leave(worker->keeper, status);
 	lib_end_signals(signals);
 	return status;
@@ -225,7 +230,12 @@ void clog_worker_hand_back(struct clog_worker *worker)
 
 const char *clog_worker_sentence(const struct clog_worker *worker)
 {
-	return worker->log->sentence;
+	return clog_sentence(worker->log);
+}
+
+const char *clog_worker_refusal(const struct clog_worker *worker)
+{
+	return clog_refusal(worker->log);
 }
 
 void clog_worker_close(struct clog_worker *worker)

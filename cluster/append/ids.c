@@ -70,7 +70,7 @@ int ids_receive(const struct cluster *cluster, struct batch *batch, const void *
 /* ---- The leader's verdicts ---- */
 
 /* The error with which the leader refuses a batch without looking at its parts; else 0. */
-static int refusal_of(const struct cluster *cluster, const struct batch *batch)
+static int obstacle_of(const struct cluster *cluster, const struct batch *batch)
 {
 	const struct ids *ids = &cluster->appends.ids;
 	const uint64_t now_ms = cluster_now(cluster);
@@ -86,7 +86,7 @@ static int refusal_of(const struct cluster *cluster, const struct batch *batch)
 bool ids_delay(const struct cluster *cluster, const struct batch *batch)
 {
 	return batch->identified && !ids_are_loaded(cluster) && !cluster->machine.logs.lost &&
-	       refusal_of(cluster, batch) == 0;
+	       obstacle_of(cluster, batch) == 0;
 }
 
 /* The outcome of a part whose receipt is in the table, as in struct part; else LOG_RUN_VOID. */
@@ -150,7 +150,7 @@ bool ids_place(struct cluster *cluster, struct batch *batch, bool first)
 	struct log_bytes notes = due_notes(cluster, batch);
 	bool appends = false;
 	batch->exposed_before = batch->exposed;
-	const int refusal = refusal_of(cluster, batch);
+	const int refusal = obstacle_of(cluster, batch);
 	if (refusal != 0) {
 		append_settle(cluster, batch, refusal, 0, 0);
 		return false;

@@ -90,7 +90,7 @@ int ids_switch(struct cluster *cluster, const struct control *control, uint64_t 
 	const struct control setting = settings_id_window_control(control->window_ms, text);
 	const uint64_t window_ms = control->window_ms;
 	if (window_ms != 0 && (window_ms < SERVICE_ID_WINDOW_MS || window_ms > SERVICE_ID_WINDOW_MAX_MS))
-		return REFUSAL_BAD_ARGUMENT;
+		return ANSWER_BAD_ARGUMENT;
 	if (window_ms != 0 && ids_window_ms(cluster) == 0) {
 		*member = old_member(cluster);
 		if (*member != 0)

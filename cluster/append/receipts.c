@@ -168,8 +168,9 @@ void receipts_reset(struct receipts *table, uint64_t first)
 	free(table->index);
 	*table = (struct receipts){.first = first,
 	                           .end = first,
-	                           .pool.rule = {"ids", SERVICE_IDS_FULL, -ETOOMANYREFS, SERVICE_IDS_MAX,
-	                                         RECEIPTS_CAPACITY - SERVICE_IDS_MAX - OWNERS_RESERVE, OWNERS_RESERVE}};
+	                           .pool.rule = {"ids", refusal_of(-ETOOMANYREFS)->sentence, -ETOOMANYREFS,
+	                                         SERVICE_IDS_MAX, RECEIPTS_CAPACITY - SERVICE_IDS_MAX - OWNERS_RESERVE,
+	                                         OWNERS_RESERVE}};
 }
 
 const struct receipt *receipts_find(const struct receipts *table, const struct receipt *receipt)

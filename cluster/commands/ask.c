@@ -245,7 +245,7 @@ void ask_repeat(struct cluster *cluster, uint64_t now_ms)
 	for (struct service_command *command = cluster->requests.commands; command; command = command->transit.next) {
 		struct service_transit *transit = &command->transit;
 		if (transit->state == COMMAND_SENT && now_ms >= transit->resend_ms &&
-		    service_command_row(command->kind)->repeatable)
+		    !service_command_row(command->kind)->once)
 			request_move(cluster, command, COMMAND_OVERDUE);
 		if (now_ms == UINT64_MAX) /* a new leader */
 			transit->resend_wait_ms = cluster->election_ms;

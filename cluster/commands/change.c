@@ -129,7 +129,7 @@ int change_take(struct cluster *cluster, const struct message *message, struct c
 		control->type = control->log == SERVICE_DEFAULT_LOG ? CONTROL_RETAIN : CONTROL_RETAIN_LOG;
 	}
 	if (lifted < 0)
-		promise->status = REFUSAL_BAD_ARGUMENT;
+		promise->status = ANSWER_BAD_ARGUMENT;
 	else if (command_concerns(cluster, control))
 		rc = command_take(cluster, message, control, promise);
 	else

@@ -12,109 +12,12 @@
 
 /* ---- The member that is asked ---- */
 
-#define CONTROL(name, ...) ((struct control){.type = CONTROL_##name, __VA_ARGS__})
-
-static struct control setting_control(const struct service_command *command)
-{
-	if (command->set.level != 0) /* raise the level first; ask.c then sends the setting itself */
-		return CONTROL(RAISE, .level = command->set.level);
-	return CONTROL(SETTING, .key = command->set.key, .key_size = strlen(command->set.key),
-	               .value = command->set.value, .value_size = command->set.size);
-}
-
-/* The controls that the leader answers from its memory: those about locks, and listings. */
-static struct control memory_control(const struct service_command *command)
-{
-	if (command->kind == SERVICE_FENCE)
-		return CONTROL(FENCE, .log = command->log, .token = command->lock_token);
-	if (command->kind == SERVICE_BREAK_LOCKS)
-		return CONTROL(BREAK, .log = command->log, .key = command->lock_key.data,
-		               .key_size = command->lock_key.size, .token = command->lock_pid);
-	if (command->kind == SERVICE_FIND_LOCKS)
-		return CONTROL(LOCKS, .log = command->log);
-	if (command->kind == SERVICE_FIND_HOLDERS)
-		return CONTROL(HOLDERS, .log = command->log, .reader = command->reader);
-	return (struct control){command->kind == SERVICE_FIND_WAITING ? CONTROL_WAITING : CONTROL_FAILING,
-	                        .log = command->log, .reader = command->reader, .offset = command->failing_from};
-}
-
-static struct control cluster_control(const struct service_command *command)
-{
-	if (command->kind == SERVICE_RAISE)
-		return CONTROL(RAISE, .level = (uint32_t)command->level);
-	if (command->kind == SERVICE_COMPRESS)
-		return CONTROL(COMPRESS, .on = command->on);
-	if (command->kind == SERVICE_IDS)
-		return CONTROL(IDS, .window_ms = command->window_ms);
-	return CONTROL(PRODUCER, .producer = 0);
-}
-
-struct control command_control(const struct service_command *command)
-{
-	const struct service_command_row *row = service_command_row(command->kind);
-	const uint32_t log = command->log, reader = command->reader;
-	/* The default log has its own control types, because the leader may be too old to know of other logs. */
-	const bool first = log == SERVICE_DEFAULT_LOG;
-	switch (command->kind) {
-	case SERVICE_TRIM:
-		return (struct control){first ? CONTROL_TRIM : CONTROL_TRIM_LOG, .log = log, .offset = command->offset};
-	case SERVICE_RETAIN:
-		return (struct control){first && command->retain.cap == 0 ? CONTROL_RETAIN : CONTROL_RETAIN_LOG,
-		                        .log = log, .retain_bytes = command->retain.bytes,
-		                        .retain_ns = command->retain.time_ns, .cap = command->retain.cap};
-	case SERVICE_SET:
-		return setting_control(command);
-	case SERVICE_OPEN_SESSION:
-		return CONTROL(SESSION, .session_key = command->session_key);
-	case SERVICE_CREATE_LOG:
-		return CONTROL(CREATE_LOG, .log = log, .key = command->name, .key_size = strlen(command->name),
-		               .token = command->transit.token);
-	case SERVICE_REMOVE_LOG:
-		return CONTROL(REMOVE_LOG, .log = log);
-	case SERVICE_COMPACT_NOW:
-		return CONTROL(COMPACT, .log = log, .offset = command->offset);
-	case SERVICE_CREATE_READER:
-		return CONTROL(CREATE_READER, .log = log, .key = command->name, .key_size = strlen(command->name),
-		               .token = command->transit.token, .offset = command->offset);
-	case SERVICE_REMOVE_READER:
-		return CONTROL(REMOVE_READER, .log = log, .reader = reader);
-	case SERVICE_MOVE_READER:
-		return CONTROL(MOVE_READER, .log = log, .reader = reader, .offset = command->offset);
-	case SERVICE_DELIVERY:
-		return CONTROL(DELIVERY, .log = log, .reader = reader, .delivery = command->delivery);
-	case SERVICE_SKIP:
-	case SERVICE_WAKE:
-		return (struct control){command->kind == SERVICE_SKIP ? CONTROL_SKIP : CONTROL_WAKE, .log = log,
-		                        .reader = reader, .offset = command->offset};
-	case SERVICE_REDRIVE:
-		return CONTROL(REDRIVE, .log = log, .reader = reader, .from = command->redrive->from,
-		               .offset = command->redrive->offset, .end = command->redrive->end,
-		               .on = command->redrive->with_unlabelled);
-	case SERVICE_NEW_PRODUCER:
-	case SERVICE_RAISE:
-	case SERVICE_COMPRESS:
-	case SERVICE_IDS:
-		return cluster_control(command);
-	case SERVICE_CONFIGURE:
-		return CONTROL(CONFIGS, .log = log, .kept = command->configure.kept, .value = command->configure.text,
-		               .value_size = service_configs_size(command->configure.text));
-	case SERVICE_PLACES:
-		return CONTROL(PLACES, .value = command->places.rows, .value_size = command->places.size);
-	default:
-		if (row->read_only || command->kind == SERVICE_BREAK_LOCKS)
-			return memory_control(command);
-		assert(row->flag != NULL);
-		return (struct control){row->subject == SERVICE_OF_LOG ? CONTROL_LOG_FLAG : CONTROL_READER_FLAG,
-		                        .log = log, .reader = reader, .flag = row->bit, .on = command->on};
-	}
-}
-
 /* Translates the leader's status into the caller's, above all if the leader is too old to know the command. */
 static void take_verdict(const struct cluster *cluster, struct service_command *command)
 {
 	const uint32_t level = catalog_level(&cluster->logs.served);
 	const struct service_command_row *row = service_command_row(command->kind);
-	const bool unknown = command->status == REFUSAL_UNKNOWN_COMMAND &&
+	const bool unknown = command->status == ANSWER_UNKNOWN_COMMAND &&
 	                     (row->level > 1 || service_command_level(command) > 1);
 	const bool switches = row->flag != NULL || command->kind == SERVICE_COMPRESS;
 	if (unknown && command->kind == SERVICE_FIND_HOLDERS) {
@@ -126,7 +29,7 @@ static void take_verdict(const struct cluster *cluster, struct service_command *
 	} else if (unknown) {
 		command->status = -EPROTONOSUPPORT;
 		command->old_member = cluster->leader;
-	} else if (command->status == REFUSAL_BAD_ARGUMENT) {
+	} else if (command->status == ANSWER_BAD_ARGUMENT) {
 		command->status = -EINVAL;
 	}
 	/* A raise to a level that the cluster already has succeeds, even if an old member refused it. */
@@ -219,7 +122,7 @@ static int create_reader(struct cluster *cluster, struct control *control, uint6
 	struct log_tail tail;
 	log_tail(cluster->log, &tail);
 	if (control->offset > (of != NULL ? of->log.next_offset : tail.next_offset))
-		return REFUSAL_BAD_ARGUMENT;
+		return ANSWER_BAD_ARGUMENT;
 	control->reader = readers_free_id(&table->readers, 0, 0);
 	if (control->reader == 0)
 		return -EMLINK;
@@ -250,7 +153,7 @@ static int skip(struct cluster *cluster, const struct control *control, const st
 {
 	const struct catalog *table = &cluster->machine.logs;
 	if (control->offset == log->next_offset)
-		return REFUSAL_BAD_ARGUMENT;
+		return ANSWER_BAD_ARGUMENT;
 	if (control->offset < log->first_offset || marks_is_handled(row, control->offset))
 		return 0;
 	if (row->holder == READERS_GROUP)
@@ -308,7 +211,7 @@ static int change_reader(struct cluster *cluster, const struct control *control,
 	if (control->type == CONTROL_WAKE)
 		return waiting_wake(cluster, control, row, value);
 	if (control->offset > log->next_offset)
-		return REFUSAL_BAD_ARGUMENT;
+		return ANSWER_BAD_ARGUMENT;
 	if (control->type == CONTROL_SKIP)
 		return skip(cluster, control, row, log, value);
 	if (control->type == CONTROL_READER_FLAG)
@@ -325,7 +228,7 @@ static int set_delivery(struct cluster *cluster, const struct control *control, 
 	if (row == NULL || row->reader.log != control->log)
 		return -EIDRM;
 	if (service_delivery_flaw(delivery, control->log) != NULL)
-		return REFUSAL_BAD_ARGUMENT;
+		return ANSWER_BAD_ARGUMENT;
 	if (delivery->attempts != 0 && catalog_offered(table, delivery->dead_letter) == NULL)
 		return -ENOENT;
 	const unsigned level = service_delivery_level(delivery);
@@ -415,7 +318,7 @@ static int decide(struct cluster *cluster, struct control *control, uint64_t *va
 	case CONTROL_PLACES:
 		return lease_take(cluster, control);
 	default:
-		return REFUSAL_UNKNOWN_COMMAND;
+		return ANSWER_UNKNOWN_COMMAND;
 	}
 }
 

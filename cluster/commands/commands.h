@@ -56,7 +56,7 @@ void promise_finish(struct cluster *cluster);
 
 /* Refusals from the leader that are translated before the caller sees them. These are wire values: every version
  * answers -EINVAL to a control that it cannot decode, so commands above level 1 use -ERANGE for a bad argument. */
-enum refusal { REFUSAL_UNKNOWN_COMMAND = -EINVAL, REFUSAL_BAD_ARGUMENT = -ERANGE };
+enum answer { ANSWER_UNKNOWN_COMMAND = -EINVAL, ANSWER_BAD_ARGUMENT = -ERANGE };
 
 /* Builds the control that carries a command to the leader. Not for commands about members or the log's end. */
 struct control command_control(const struct service_command *command);

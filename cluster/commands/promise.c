@@ -31,7 +31,7 @@ static void answer(struct cluster *cluster, uint64_t origin, const struct messag
 	deliver(cluster, origin, result);
 }
 
-/* Whether the request carries a command that is not `repeatable` (service/command.c). */
+/* Whether the request carries a command that is `once` (service/commands.def). */
 static bool is_sent_once(const struct message *message)
 {
 	struct control control;

@@ -32,7 +32,7 @@ void request_move(struct cluster *cluster, struct service_command *command, enum
 	if ((next == COMMAND_SENT || next == COMMAND_PROPOSED) && (transit->number == 0 || MUTANT(COMMAND_RENUMBERED)))
 		transit->number = request_number(cluster);
 	assert(next == COMMAND_ANSWERED || (transit->entry != 0) == (next == COMMAND_DECIDED));
-	assert(next != COMMAND_OVERDUE || service_command_row(command->kind)->repeatable);
+	assert(next != COMMAND_OVERDUE || !service_command_row(command->kind)->once);
 	assert(STATE_IN(next, RESULT) || request_is_local(command) == STATE_IN(next, HERE));
 }
 

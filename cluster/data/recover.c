@@ -48,8 +48,10 @@ static int expect_member(struct cluster_recovery *recovery, struct clog_error *e
 		return rc;
 	const int handle = recovery->disk->open(recovery->disk, path, O_RDONLY);
 	if (handle < 0)
-		return clog_error_set(err, handle, "%s is not a clog data folder: cannot open %s: %s", recovery->data,
-		                      path, strerror(-handle));
+		return clog_error_name(err,
+		                       clog_error_path(err, handle, "%s is not a clog data folder: cannot open %s",
+		                                       recovery->data, path),
+		                       REFUSAL_NOT_A_DATA_FOLDER);
 	recovery->disk->close(recovery->disk, handle);
 	return 0;
 }

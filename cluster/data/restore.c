@@ -48,7 +48,7 @@ static int expect_empty(struct cluster_restore *restore, struct clog_error *err)
 	if (rc == 0)
 		rc = disk->list(disk, restore->data, look_at, found);
 	if (rc != 0)
-		return clog_error_set(err, rc, "%s: %s", restore->data, strerror(-rc));
+		return clog_error_path(err, rc, "%s", restore->data);
 	if (found[0] != '\0')
 		return clog_error_set(err, -ENOTEMPTY,
 		                      "%s is not empty (it contains '%s'); restore into an empty folder or a new one",
@@ -268,7 +268,7 @@ static int declare_level(struct cluster_restore *restore, const struct log_tail 
 		return rc;
 	rc = log_write_begin(restore->log, true, &job); /* advances the durable mark past the new entry */
 	if (rc != 0 || job == NULL)
-		return rc == 0 ? 0 : clog_error_set(err, rc, "%s/log: %s", restore->data, strerror(-rc));
+		return rc == 0 ? 0 : clog_error_path(err, rc, "%s/log", restore->data);
 	log_job_run(job);
 	return log_job_end(restore->log, job, err);
 }

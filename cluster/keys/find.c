@@ -111,7 +111,7 @@ static int list(struct find *find, const struct index *index)
 static int take_index(struct find *find, const struct index *index, int status)
 {
 	if (status == -ENOBUFS)
-		pool_refuse_fixed(&(struct pool_rule){"indexed_keys", service_error(status)->message, status},
+		pool_refuse_fixed(&(struct pool_rule){"indexed_keys", refusal_of(status)->sentence, status},
 		                  &find->asked->user);
 	if (index == NULL)
 		return status == SERVICE_PENDING ? status : answer(find, status);

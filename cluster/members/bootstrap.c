@@ -7,6 +7,7 @@
 #include "base/observe/observe.h"
 #include "cluster/machine/configuration.h"
 
+#include <stdio.h>
 #include <string.h>
 
 #define TELL_FIRST_MS 5000u  /* the wait before the first warning about a member that is missing for bootstrap */
@@ -31,15 +32,24 @@ void bootstrap_asked(struct cluster *cluster, const struct message *message)
 	}
 }
 
-/* Returns the address of a member that this one has to wait for, or NULL if it can found the cluster now. */
-static const char *find_missing(const struct cluster *cluster)
+/* Lists the members that this one has to wait for in `awaited`. Returns the first one's address, or NULL if it can found
+ * the cluster now. */
+static const char *find_missing(struct cluster *cluster)
 {
-	if (strcmp(cluster->members.seeds[0], cluster->members.address) != 0)
-		return cluster->members.seeds[0];
-	for (size_t i = 1; i < cluster->members.seed_count; i++)
-		if ((cluster->members.seeds_new & UINT32_C(1) << i) == 0)
-			return cluster->members.seeds[i];
-	return NULL;
+	char *const *const seeds = cluster->members.seeds;
+	char *const text = cluster->members.awaited;
+	const bool is_first = strcmp(seeds[0], cluster->members.address) == 0;
+	const char *missing = NULL;
+	for (size_t i = 0; i < cluster->members.seed_count; i++) {
+		if (is_first ? i == 0 || (cluster->members.seeds_new & UINT32_C(1) << i) != 0
+		             : strcmp(seeds[i], cluster->members.address) == 0)
+			continue;
+		const size_t size = strlen(text);
+		(void)snprintf(text + size, sizeof cluster->members.awaited - size, "%s%s", size > 0 ? ", " : "",
+		               seeds[i]);
+		missing = missing != NULL ? missing : seeds[i];
+	}
+	return missing;
 }
 
 static void tell_missing(struct cluster *cluster, const char *address)
@@ -56,6 +66,7 @@ static void tell_missing(struct cluster *cluster, const char *address)
 void bootstrap_look(struct cluster *cluster)
 {
 	struct clog_error err = {0};
+	cluster->members.awaited[0] = '\0';
 	/* A term after the first shows that the cluster already exists. */
 	if (!cluster->members.bootstrap || cluster->machine.members.count > 0 || core_term(cluster->core) > FIRST_TERM)
 		return;

@@ -65,6 +65,8 @@ void members_state(const struct cluster *cluster, struct service_state *state)
 	                                                                  : SERVICE_WELL;
 	if (stray == SERVICE_STRAY || state->condition == SERVICE_WELL)
 		state->condition = stray;
+	if (cluster->members.awaited[0] != '\0' && cluster->machine.members.count == 0)
+		state->awaited = cluster->members.awaited;
 	if (cluster->members.presence.queue_fault[0] != '\0')
 		state->queue_fault = cluster->members.presence.queue_fault;
 }
@@ -73,8 +75,10 @@ void members_state(const struct cluster *cluster, struct service_state *state)
  * without a leader it does not have all. */
 static uint64_t own_lag(const struct cluster *cluster, const struct log_tail *tail, uint64_t match)
 {
-	if (!cluster->started || cluster_leads(cluster))
+	if (!cluster->started)
 		return tail->entry - match;
+	if (cluster_leads(cluster)) /* it has every entry, also while its disk is still writing the last ones */
+		return 0;
 	const struct peer *leader = peer_known(cluster, cluster->leader);
 	if (leader == NULL)
 		return tail->entry > match ? tail->entry - match : 1;
@@ -132,6 +136,8 @@ static void tell_other(const struct cluster *cluster, const struct log_tail *tai
 	/* Of one that is away it is told what was last known, but not that it is up to date. */
 	else if (member->lag == 0)
 		member->lag = 1;
+	if (member->state == SERVICE_LEADER) /* its last report is merely older than its last entry */
+		member->lag = 0;
 }
 
 const char *rpc_address_op(struct service *service, uint64_t member)
@@ -368,7 +374,7 @@ static int set_role(struct cluster *cluster, size_t i, enum service_role role, b
 		return -EBUSY;
 	if (member->id == cluster->identity.id && !MUTANT(NO_STEP_ASIDE))
 		return step_aside(cluster);
-	if (role == SERVICE_VOTER && machine_voters(&members) == CLUSTER_VOTERS_MAX)
+	if (role == SERVICE_VOTER && machine_voters(&members) == SERVICE_VOTERS_MAX)
 		return -ENOSPC;
 	/* A spare has no log: it becomes a standby first, and then a voter once it has caught up. */
 	if (role == SERVICE_VOTER && member->role == SERVICE_SPARE) {

@@ -36,6 +36,7 @@ struct members {
 	uint32_t first_level;       /* the format level at which this member would found a cluster */
 	bool first_ids;             /* whether it would turn append ids on in that cluster */
 	uint32_t seeds_new;         /* a bit for each of `seeds` that has asked to join, and had no log */
+	char awaited[SERVICE_HEALTH_SIZE / 2]; /* service_state.awaited */
 	uint64_t bootstrap_tell_at; /* when to warn that bootstrapping waits for a member */
 	uint64_t join_at;           /* when to send the next request to join; 0: none is needed */
 	bool pointed;               /* the last request to join has been redirected to the leader once already */

@@ -290,12 +290,12 @@ static void end_all(struct cluster *cluster, int status)
 static void raised(struct service_command *command, void *arg)
 {
 	struct cluster *cluster = arg;
-	char text[SERVICE_REASON_SIZE];
+	struct clog_error cause;
 	cluster->queues.takes.raising = false;
-	if (command->status == -EPROTONOSUPPORT)
-		observe_event(
-			OBSERVE_WARNING, "take_refused",
-			OBSERVE_TEXT("reason", service_log_reason(&cluster->service, command, command->status, text)));
+	if (command->status == -EPROTONOSUPPORT) {
+		service_explain(&cluster->service, command, command->status, &cause);
+		observe_event(OBSERVE_WARNING, "take_refused", OBSERVE_TEXT("reason", cause.text));
+	}
 	if (command->status != 0 && command->status != -EHOSTUNREACH && command->status != -ETIMEDOUT)
 		end_all(cluster, command->status == -ECONNABORTED ? -ESHUTDOWN : command->status);
 }

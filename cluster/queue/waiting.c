@@ -199,7 +199,7 @@ int waiting_wake(struct cluster *cluster, const struct control *control, const s
 	const bool all = control->offset == SERVICE_WAKE_ALL;
 	struct queue *queue;
 	if (!all && !readers_has_record(&cluster->machine.logs, row->reader.id, control->offset))
-		return REFUSAL_BAD_ARGUMENT;
+		return ANSWER_BAD_ARGUMENT;
 	/* During a transfer of leadership the wake could not be stored, and the next leader would not know of it. */
 	if (!queue_leads(cluster) || core_transferring(cluster->core))
 		return VERDICT_NOT_LEADER;

@@ -275,7 +275,8 @@ static bool send_batch(struct lines *lines)
 		return false;
 	if (lines->count == 0 && lines->options.waits) {
 		begin_wait(lines);
-		client_recall(lines->remote->clients[0], "no answer from the cluster"); /* forget an earlier outage */
+		static const struct clog_error silence = {-EHOSTUNREACH, "no answer from the cluster"};
+		client_recall(lines->remote->clients[0], &silence); /* forget an earlier outage */
 	}
 	lines->count += count;
 	lines->sent++;
@@ -374,6 +375,7 @@ int append_lines_fail(const struct remote *remote, int status, uint64_t expected
 		clog_error_set(err, status, "%s: %s %" PRIu64, what,
 		               status == -EEXIST ? "a record already exists at offset" : "the log ends before offset",
 		               expected);
+		err->refusal = refusal_of(status)->refusal;
 		return CLOG_FAILED;
 	}
 	if (status == -ENODATA) {

@@ -48,8 +48,7 @@ static int add_lines(const struct input *input, const char *data, size_t size,
 		}
 		at = end;
 	}
-	return builder->batch.count > 0 ? CLOG_OK
-	                                : clog_fail(err, -EINVAL, "nothing was appended: %s is empty", input->name);
+	return builder->batch.count > 0 ? CLOG_OK : clog_fail(err, -EINVAL, APPEND_WHOLE_EMPTY, input->name);
 }
 
 int append_whole_read(struct input *input, const struct append_lines_options *options, struct service_builder *builder,

@@ -6,6 +6,8 @@
 
 struct service_builder;
 
+#define APPEND_WHOLE_EMPTY                                                                                             \
+	"nothing was appended: %s is empty; give it some data, as in 'echo hello | clog append --log LOG'"
 #define APPEND_WHOLE_SIZE_MAX (2U << 20) /* bytes of the input; a message must also hold what the records become */
 #define APPEND_WHOLE_COUNT_MAX 65536U    /* lines */
 #define APPEND_WHOLE_TOO_LARGE                                                                                         \

@@ -57,13 +57,16 @@ static int take_folder(struct backup *backup, struct clog_error *err)
 	if (rc == 0)
 		rc = disk->list(disk, backup->path, look_at, &contents);
 	if (rc != 0)
-		return clog_error_set(err, rc, "%s: %s", backup->path, strerror(-rc));
+		return clog_error_path(err, rc, "%s", backup->path);
 	if (contents.member)
-		return clog_error_set(err, -ENOTEMPTY, "%s: cannot write a backup into a member's data folder",
+		return clog_error_set(err, -ENOTEMPTY,
+		                      "%s: cannot write a backup into a member's data folder; name the folder to write "
+		                      "the backup to: clog reads from the server",
 		                      backup->path);
 	if (!contents.ours && contents.other[0] != '\0')
 		return clog_error_set(err, -ENOTEMPTY,
-		                      "%s: the folder is not a backup and is not empty (it contains '%s')",
+		                      "%s: the folder is not a backup and is not empty (it contains '%s'); name a new "
+		                      "or empty folder, or that of an earlier backup",
 		                      backup->path, contents.other);
 	return log_disk_lock(disk, backup->path, BACKUP_LOCK, "another 'clog backup' is writing to this folder",
 	                     &backup->lock, err);
@@ -183,7 +186,7 @@ static int write_state(const struct backup *backup, const struct backup_chunk *f
 		rc = promote(backup, copy, path);
 	if (rc == 0)
 		rc = write_file(copy, slips, first, second);
-	return rc == 0 ? 0 : clog_error_set(err, rc, "cannot write %s: %s", path, strerror(-rc));
+	return rc == 0 ? 0 : clog_error_path(err, rc, "cannot write %s", path);
 }
 
 int backup_put_chunk(const struct backup_chunk *chunk, struct clog_error *err)

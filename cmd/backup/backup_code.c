@@ -29,6 +29,8 @@ uint32_t backup_checksum(const void *data, size_t size)
 
 int backup_fail(const char *path, int rc, struct clog_error *err)
 {
+	if (clog_error_of_path(rc) != REFUSAL_NONE)
+		return clog_error_path(err, rc, "%s", path);
 	return clog_error_set(err, rc, "%s: %s", path,
 	                      rc == -EBADMSG ? "corrupt, truncated, or not a backup"
 	                      : rc == -EOVERFLOW

@@ -164,13 +164,13 @@ static int open_folder(struct backup_reader *reader, struct log_disk *disk, stru
 	reader->lacks_end = reader->salvages && backup_is_damage(rc) && has(reader->path, BACKUP_LOG) &&
 	                    !has(reader->path, "identity");
 	if (rc == -ENOENT && !reader->lacks_end)
-		return clog_error_set(
-			err, rc,
+		return clog_error_as(
+			err, REFUSAL_NOT_A_BACKUP,
 			"%s: not a backup, or the first backup into it did not finish (the file '" BACKUP_STATE
 			"' is missing)",
 			reader->path);
 	if (rc != 0 && !reader->lacks_end)
-		return clog_error_set(err, rc, "%s", unread.text);
+		return clog_error_wrap(err, &unread, "%s", unread.text);
 	snprintf(path, sizeof path, "%s/" BACKUP_LOG, reader->path);
 	const struct log_options options = {.disk = disk, .path = path, .bulk = true, .read_only = true};
 	rc = log_open(&reader->log, &options, err);

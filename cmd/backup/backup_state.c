@@ -260,5 +260,5 @@ int backup_state_load(struct backup_state *state, const char *folder, struct clo
 		return 0;
 	state->from_copy = backup_is_damage(first.code) && load_file(state, folder, BACKUP_STATE_COPY, &second) == 0;
 	const struct clog_error *const told = second.code == 0 || backup_is_damage(second.code) ? &first : &second;
-	return state->from_copy ? 0 : clog_error_set(err, told->code, "%s", told->text);
+	return state->from_copy ? 0 : clog_error_wrap(err, told, "%s", told->text);
 }

@@ -305,7 +305,8 @@ static int open_folder(struct digest *digest, const char *source, struct clog_er
 	if (snprintf(path, sizeof path, "%s/log", source) >= (int)sizeof path)
 		return clog_error_set(err, -ENAMETOOLONG, "%s: the path is too long", source);
 	if (stat(path, &log_) < 0)
-		return clog_error_set(err, -errno, "%s: not a member's data folder: %s", source, strerror(errno));
+		return clog_error_as(err, REFUSAL_NOTHING_TO_VERIFY, "%s: not a member's data folder: %s", source,
+		                     strerror(errno));
 	const bool backup = backup_reader_finds(source);
 	progress_begin("checking files", 0);
 	int status = backup ? open_backup(digest, source, err) : open_member(digest, path, err);
@@ -327,7 +328,7 @@ int digest_open(struct digest *digest, const char *source, FILE *report, struct 
 	struct stat stat_;
 	*digest = (struct digest){.report = report, .logs = calloc(SERVICE_LOGS_MAX + 1, sizeof *digest->logs)};
 	if (digest->logs == NULL || stat(source, &stat_) < 0)
-		return clog_error_set(err, -errno, "%s: %s", source, strerror(errno));
+		return clog_error_path(err, -errno, "%s", source);
 	digest->logs[digest->count++] = (struct digest_log){.name = SERVICE_DEFAULT_LOG_NAME};
 	const int status = S_ISDIR(stat_.st_mode) ? open_folder(digest, source, err) : digest_load(digest, source, err);
 	progress_end();

@@ -113,7 +113,7 @@ static int read_text(struct digest *digest, FILE *file, const char *source, stru
 	uint64_t logs = 0;
 	size_t count = 0;
 	if (!read_head(file, digest, &logs))
-		return clog_error_set(err, -EBADMSG, "%s: not a data folder or a digest file", source);
+		return clog_error_as(err, REFUSAL_NOTHING_TO_VERIFY, "%s: not a data folder or a digest file", source);
 	int rc = read_ranges(file, digest->logs, &count);
 	while (rc == 0 && digest->count <= logs) {
 		struct digest_log *const log = &digest->logs[digest->count++];
@@ -132,7 +132,7 @@ int digest_load(struct digest *digest, const char *source, struct clog_error *er
 {
 	FILE *const file = fopen(source, "re");
 	if (file == NULL)
-		return clog_error_set(err, -errno, "%s: %s", source, strerror(errno));
+		return clog_error_path(err, -errno, "%s", source);
 	int status = read_text(digest, file, source, err);
 	if (ferror(file))
 		status = clog_error_set(err, -EIO, "%s: %s", source, strerror(errno));

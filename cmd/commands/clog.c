@@ -51,12 +51,12 @@ static int dispatch(const struct command *command, struct target *target, int ar
 	const bool local = command->local &&
 	                   (command->except == NULL || argc < 2 || strcmp(argv[1], command->except) != 0);
 	if (target->told && local && !about)
-		return clog_refuse(
-			err,
+		return clog_refuse_as(
+			err, REFUSAL_USAGE_OF_WORD,
 			"'clog %s' does not contact a server, so it does not accept --server, --tls or --token-file",
 			command->name);
 	if (target->log_told && command->logs == COMMAND_NO_LOG && !about)
-		return clog_refuse(err, "'clog %s' does not accept --log", command->name);
+		return clog_refuse_as(err, REFUSAL_USAGE_OF_WORD, "'clog %s' does not accept --log", command->name);
 	if (!local && target_complete(target, look_up, NULL, err) != 0)
 		return CLOG_USAGE;
 	if (command->logs != COMMAND_ONE_LOG)
@@ -79,11 +79,13 @@ static int run(int argc, char *argv[], struct clog_error *err)
 	if (target_take(&target, &argc, argv, look_up, NULL, err) != 0)
 		return CLOG_USAGE;
 	if (argc < 2 && (target.told || target.log_told))
-		clog_refuse(err, "missing command; note that --server, --tls, --token-file and --log each take the "
-		                 "next word as their value");
+		clog_correct(err, "missing command; note that --server, --tls, --token-file and --log each take the "
+		                  "next word as their value");
 	if (argc < 2)
 		return help_print(0, NULL, err) == CLOG_OK ? CLOG_USAGE : CLOG_FAILED;
 	report_quiet = target.quiet;
+	if (target.told)
+		clog_same_server = " (with the same --server and credentials)";
 	const char *const name = strcmp(argv[1], "-h") == 0 ? "help" : argv[1];
 	const struct command *const command = help_find(strcmp(name, "--version") == 0 ? "version" : name);
 	if (command == NULL)
@@ -91,8 +93,6 @@ static int run(int argc, char *argv[], struct clog_error *err)
 	const int status = dispatch(command, &target, argc - 1, argv + 1, err);
 	if (status == CLOG_USAGE)
 		usage_explain(command->name, argc - 2, argv + 2, err);
-	if (status != CLOG_OK)
-		advice_add(command->name, &target, err);
 	return status;
 }
 
@@ -103,6 +103,8 @@ static int run_and_report(int argc, char *argv[])
 	process_keep_buffers();
 	opterr = 0;
 	const int status = run(argc, argv, &err);
+	if (status != CLOG_OK)
+		advice_add(&err);
 	if (err.text[0] != '\0')
 		clog_say(&err);
 	return status;

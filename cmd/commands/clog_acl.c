@@ -69,6 +69,10 @@ static int set(const struct target *target, const char *path, bool force, struct
 	struct clog_error wrong = {0};
 	struct input input;
 	const int status = input_open(&input, path, err);
+	if (err->refusal == REFUSAL_NO_SUCH_PATH)
+		clog_error_advise(
+			err, err->code,
+			"name a file with all the rules, since it replaces the list; start from 'clog acl show'");
 	if (status != CLOG_OK)
 		return status;
 	const ssize_t size = input_read_all(&input, text, sizeof text, err);
@@ -85,7 +89,7 @@ static int set(const struct target *target, const char *path, bool force, struct
 		               "a file that contains only a comment",
 		               input.name);
 	else if (auth_acl_check(text, (size_t)size, &wrong) != 0)
-		clog_error_set(err, wrong.code, "%s: %s", input.name, wrong.text);
+		clog_error_wrap(err, &wrong, "%s: %s", input.name, wrong.text);
 	else {
 		auth_acl_clean(text, (size_t)size);
 		return write_list(target, text, (size_t)size, force, err);
@@ -113,5 +117,6 @@ int clog_acl(const struct target *target, int argc, char *argv[], struct clog_er
 		return set(target, argv[optind + 1], force, err);
 	if (strcmp(command, "unset") == 0 && count == 1)
 		return write_list(target, NULL, 0, force, err);
-	return clog_refuse(err, "expected 'show', 'set FILE [--force]' or 'unset [--force]'");
+	return clog_refuse_as(err, REFUSAL_USAGE_OF_VERBS,
+	                      "expected 'show', 'set FILE [--force]' or 'unset [--force]'");
 }

@@ -43,8 +43,9 @@ static int take_header(struct service_attributes *attributes, const char *text, 
 	const struct service_bytes name = {text, (uint32_t)strcspn(text, "=")};
 	const struct service_bytes value = text[name.size] == '=' ? bytes_of(text + name.size + 1)
 	                                                          : (struct service_bytes){0};
-	return service_attributes_add(attributes, name, value) == 0 ? CLOG_OK
-	                                                            : clog_refuse(err, SERVICE_ATTRIBUTES_TOO_LARGE);
+	return service_attributes_add(attributes, name, value) == 0
+	               ? CLOG_OK
+	               : clog_refuse(err, "%s", refusal_of(-E2BIG)->sentence);
 }
 
 static int take_due(struct words *words, const char *text, struct clog_error *err)
@@ -86,7 +87,7 @@ static int finish_due(struct words *words, struct clog_error *err)
 		warn_of_header(&words->attributes);
 	if (words->due[0] != '\0' &&
 	    service_attributes_add(&words->attributes, bytes_of(SERVICE_DUE_HEADER), bytes_of(words->due)) != 0)
-		return clog_refuse(err, SERVICE_ATTRIBUTES_TOO_LARGE);
+		return clog_refuse(err, "%s", refusal_of(-E2BIG)->sentence);
 	return CLOG_OK;
 }
 
@@ -110,7 +111,7 @@ static int take_option(struct words *words, int found, char *argv[], struct clog
 	case OPTION_APPEND_AT:
 		return numbers_read(optarg, UINT64_MAX - 1, &words->options.at)
 		               ? CLOG_OK
-		               : clog_refuse(
+		               : clog_correct(
 					 err,
 					 "invalid offset '%s' for --at: expected a number; to delay a job, use --due",
 					 optarg);
@@ -146,24 +147,24 @@ static int take_words(struct words *words, const struct target *target, int argc
 			return status;
 	}
 	if (argc - optind > 1 && (access(argv[optind], F_OK) == 0 || strcmp(argv[optind], "-") == 0))
-		return clog_refuse(err,
-		                   "unexpected argument '%s'; append one file at a time, and name the log with --log",
-		                   argv[optind + 1]);
+		return clog_correct(err,
+		                    "unexpected argument '%s'; append one file at a time, and name the log with --log",
+		                    argv[optind + 1]);
 	if (argc - optind > 1) { /* the first word is not a file, so it may be meant as the log or as text */
 		struct clog_error cause;
 		clog_refuse_log(argv[optind], &cause);
 		const bool is_text = target->log_told ||
 		                     service_log_name_flaw(argv[optind], strlen(argv[optind])) != NULL;
-		return is_text ? clog_refuse(err, "unexpected argument '%s'; " TEXT_ADVICE, argv[optind],
-		                             target->log_told ? target->log : "LOG")
-		               : clog_refuse(err, "%s; " TEXT_ADVICE, cause.text, "LOG");
+		return is_text ? clog_correct(err, "unexpected argument '%s'; " TEXT_ADVICE, argv[optind],
+		                              target->log_told ? target->log : "LOG")
+		               : clog_correct(err, "%s; " TEXT_ADVICE, cause.text, "LOG");
 	}
 	words->path = optind < argc ? argv[optind] : NULL;
 	if (finish_due(words, err) != CLOG_OK)
 		return CLOG_USAGE;
 	const int attributes_size = service_attributes_size(&words->attributes);
 	if (attributes_size < 0)
-		return clog_refuse(err, SERVICE_ATTRIBUTES_TOO_LARGE);
+		return clog_refuse(err, "%s", refusal_of(-E2BIG)->sentence);
 	if (words->options.json && attributes_size > 0)
 		return clog_refuse(err, "--json cannot be used with --key, --header, --time, --due or --null: these "
 		                        "values are read from each JSON line");
@@ -238,7 +239,7 @@ static int read_record(const struct words *words, struct input *input, struct se
 	const ssize_t size = words->attributes.null ? 0 : input_read_all(input, data, SERVICE_RECORD_SIZE_MAX, err);
 	int status = CLOG_FAILED;
 	if (size == 0 && !words->attributes.null)
-		clog_error_set(err, -EINVAL, "nothing was appended: %s is empty", input->name);
+		clog_error_set(err, -EINVAL, APPEND_WHOLE_EMPTY, input->name);
 	else if (size > (ssize_t)SERVICE_RECORD_SIZE_MAX)
 		clog_error_set(err, -EMSGSIZE,
 		               "nothing was appended: %s is too large for one record (at most %u bytes); to append "

@@ -198,8 +198,9 @@ int clog_backup(const struct target *target, int argc, char *argv[], struct clog
 		copy.same_cluster = copy.same_cluster || found == OPTION_BACKUP_SAME_CLUSTER;
 	}
 	if (argc - optind != 1)
-		return clog_refuse(err,
-		                   "expected one folder to back up to, or - for stdout (name a single log with --log)");
+		return clog_refuse_as(
+			err, REFUSAL_USAGE_SHOWN,
+			"expected one folder to back up to, or - for stdout (name a single log with --log)");
 	int status = open_remote(&copy, target);
 	if (status != CLOG_OK)
 		return status;

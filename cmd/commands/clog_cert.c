@@ -85,7 +85,7 @@ static int take_words(struct words *words, int argc, char *argv[], int least, in
 	words->other_count = argc - optind;
 	words->others = argv + optind;
 	if (words->other_count < least)
-		return clog_refuse(err, "%s", missing);
+		return clog_refuse_as(err, REFUSAL_USAGE_OF_WORD, "%s", missing);
 	if (words->other_count > most)
 		return clog_refuse_extra(words->others[most], err);
 	if ((words->new_key || words->kafka) && strcmp(argv[0], "renew") != 0)
@@ -118,9 +118,10 @@ static int init(int argc, char *argv[], struct clog_error *err)
 	char cluster[TLS_NAME_SIZE];
 	words.cluster = cert_notes_cluster(words.others[0], words.cluster, cluster);
 	if (words.cluster == NULL)
-		return clog_refuse(err, "missing --cluster NAME: the cluster's name is stored in its certificates");
+		return clog_refuse_as(err, REFUSAL_USAGE_OF_WORD,
+		                      "missing --cluster NAME: the cluster's name is stored in its certificates");
 	if (words.out != NULL || words.host_count > 0)
-		return clog_refuse(err, "'clog cert init' does not accept --out or --host");
+		return clog_refuse_as(err, REFUSAL_USAGE_OF_WORD, "'clog cert init' does not accept --out or --host");
 	const int rc = tls_authority_create(words.others[0], words.cluster,
 	                                    words.days != 0 ? words.days : TLS_ROOT_DAYS, err);
 	if (rc == -EEXIST) {
@@ -140,13 +141,15 @@ static int issue(int argc, char *argv[], enum tls_kind kind, struct clog_error *
 	if (status != CLOG_OK)
 		return status;
 	if (words.out == NULL)
-		return clog_refuse(err, "missing --out DIR, the folder for the certificate and its key");
+		return clog_refuse_as(err, REFUSAL_USAGE_OF_WORD,
+		                      "missing --out DIR, the folder for the certificate and its key");
 	if (words.cluster != NULL)
 		return clog_refuse(
 			err,
 			"--cluster works only with 'clog cert init': certificates get the cluster's name from the CA");
 	if (kind == TLS_MEMBER && words.host_count == 0)
-		return clog_refuse(err, "missing --host HOST, the member's host name or IP address");
+		return clog_refuse_as(err, REFUSAL_USAGE_OF_WORD,
+		                      "missing --host HOST, the member's host name or IP address");
 	if (kind == TLS_CLIENT && words.host_count > 0)
 		return clog_refuse(err, "--host works only with 'clog cert member'");
 	const struct tls_issue wanted = {.kind = kind,
@@ -185,8 +188,9 @@ static int renew(int argc, char *argv[], struct clog_error *err)
 	if (status != CLOG_OK)
 		return status;
 	if (words.cluster != NULL || words.out != NULL || words.host_count > 0)
-		return clog_refuse(err, "'clog cert renew' does not accept --cluster, --host or --out: a renewed "
-		                        "certificate keeps its cluster name and hosts");
+		return clog_refuse_as(err, REFUSAL_USAGE_OF_WORD,
+		                      "'clog cert renew' does not accept --cluster, --host or --out: a renewed "
+		                      "certificate keeps its cluster name and hosts");
 	const int count = words.other_count - 1;
 	int failed = 0;
 	hold_signals();
@@ -224,7 +228,7 @@ static int install(int argc, char *argv[], struct clog_error *err)
 	if (status != CLOG_OK)
 		return status;
 	if (words.cluster != NULL || words.out != NULL || words.host_count > 0 || words.days != 0)
-		return clog_refuse(err, "'clog cert install' does not accept options");
+		return clog_refuse_as(err, REFUSAL_USAGE_OF_WORD, "'clog cert install' does not accept options");
 	const char *const folder = words.others[0];
 	if (isatty(STDIN_FILENO))
 		return clog_refuse(err, "pass the certificate on stdin, as in 'clog cert install %s < cert.pem'",
@@ -237,6 +241,8 @@ static int install(int argc, char *argv[], struct clog_error *err)
 	if (rc == 0)
 		rc = tls_install(folder, text, size, err);
 	explicit_bzero(text, size);
+	if (rc == -EBADMSG)
+		clog_error_advise(err, rc, "pass the renewed cert.pem on stdin");
 	if (rc != 0 || client_files_refresh(folder, err) != 0)
 		return CLOG_FAILED;
 	if (had)
@@ -244,9 +250,8 @@ static int install(int argc, char *argv[], struct clog_error *err)
 	return cert_notes_print(folder, err);
 }
 
-int clog_cert(const struct target *target, int argc, char *argv[], struct clog_error *err)
+static int run(int argc, char *argv[], struct clog_error *err)
 {
-	(void)target;
 	const char *const command = argc > 1 ? argv[1] : "";
 	if (strcmp(command, "init") == 0)
 		return init(argc - 1, argv + 1, err);
@@ -259,4 +264,12 @@ int clog_cert(const struct target *target, int argc, char *argv[], struct clog_e
 	if (strcmp(command, "install") == 0)
 		return install(argc - 1, argv + 1, err);
 	return clog_refuse(err, "the subcommand must come directly after 'cert'");
+}
+
+int clog_cert(const struct target *target, int argc, char *argv[], struct clog_error *err)
+{
+	const int status = run(argc, argv, err);
+	if (err->refusal == REFUSAL_NO_CA_FILE)
+		clog_error_advise(err, err->code, "name the CA's folder first: 'clog cluster init' wrote it as ca/");
+	return status;
 }

@@ -55,8 +55,11 @@ static int parse_member(struct member *member, const char *word, struct clog_err
 	const char *const equals = strchr(word, '='), *const place = equals != NULL ? equals + 1 : word;
 	const char *const colon = strrchr(place, ':');
 	snprintf(address, sizeof address, colon == NULL || strchr(colon, ']') != NULL ? "%s:" PEER_PORT : "%s", place);
-	if (channel_split(address, member->host, port, err) != 0)
+	if (channel_split(address, member->host, port, err) != 0) {
+		clog_error_advise(err, err->code,
+		                  strchr(word, ',') != NULL ? "separate the members with spaces" : NULL);
 		return CLOG_USAGE;
+	}
 	const unsigned number = (unsigned)strtoul(port, NULL, 10);
 	if (number == 0 || number > UINT16_MAX - GRPC_ABOVE)
 		return clog_refuse(err, "invalid port in '%s': expected 1 to %u (gRPC uses this port plus %u)", word,
@@ -78,8 +81,8 @@ static int parse_member(struct member *member, const char *word, struct clog_err
 		                   "'_' or '-'), not starting with a dot",
 		                   word, TLS_NAME_SIZE - 1);
 	if (strcmp(member->name, AUTHORITY) == 0 || strcmp(member->name, ADMIN) == 0)
-		return clog_refuse(err, "the name '%s' is reserved; choose a different member name with NAME=%s",
-		                   member->name, place);
+		return clog_correct(err, "the name '%s' is reserved; choose a different member name with NAME=%s",
+		                    member->name, place);
 	return CLOG_OK;
 }
 
@@ -91,8 +94,8 @@ static int add_member(struct plan *plan, const char *word, struct clog_error *er
 	const int status = parse_member(member, word, err);
 	for (const struct member *other = plan->members; status == CLOG_OK && other < member; other++) {
 		if (strcmp(other->name, member->name) == 0)
-			return clog_refuse(err, "two members are named '%s'; give them different names with NAME=HOST",
-			                   member->name);
+			return clog_correct(err, "two members are named '%s'; give them different names with NAME=HOST",
+			                    member->name);
 		if (strcmp(other->place, member->place) == 0 &&
 		    (other->ports[PEER] == member->ports[PEER] || other->ports[PEER] == member->ports[GRPC] ||
 		     other->ports[GRPC] == member->ports[PEER]))
@@ -143,8 +146,9 @@ static int take_words(struct plan *plan, int argc, char *argv[], struct clog_err
 			                   SERVICE_LEVEL_MAX);
 	}
 	if (argc - optind < 2 || strcmp(argv[optind], "init") != 0)
-		return clog_refuse(err,
-		                   "expected 'init HOST...' (such as 'clog cluster init n1 n2 n3') or 'raise [LEVEL]'");
+		return clog_refuse_as(
+			err, REFUSAL_USAGE_OF_VERBS,
+			"expected 'init HOST...' (such as 'clog cluster init n1 n2 n3') or 'raise [LEVEL]'");
 	int status = CLOG_OK;
 	for (int i = optind + 1; i < argc && status == CLOG_OK; i++)
 		status = add_member(plan, argv[i], err);
@@ -177,9 +181,7 @@ static void print_member(FILE *file, const struct plan *plan, const struct membe
 	fprintf(file, "# Configuration of member %s in cluster %s. Each key is an option of clogd(8).\n", name,
 	        plan->cluster);
 	if (plan->portable)
-		fprintf(file,
-		        "# Start clogd in the parent folder of this one.\ndata: %s/data\nmount: %s/mnt\ntls: \"%s\"\n",
-		        name, name, name);
+		fprintf(file, "data: %s/data\nmount: %s/mnt\ntls: \"%s\"\n", name, name, name);
 	else
 		fputs("data: /var/lib/clog\nmount: /mnt/clog\nallow-other: yes\nmode: 660\ntls: /etc/clog\n", file);
 	print_address(file, "peer", member, PEER);
@@ -210,11 +212,11 @@ static int write_folder(const struct plan *plan, const struct member *member, st
 	snprintf(path, sizeof path, "%s/clogd.yaml", issue.name);
 	FILE *const file = fopen(path, "wxe");
 	if (file == NULL)
-		return clog_error_set(err, -errno, "%s: %s", path, strerror(errno));
+		return clog_error_path(err, -errno, "%s", path);
 	print_member(file, plan, member);
 	const int error = fflush(file) != 0 || fsync(fileno(file)) != 0 ? errno : 0;
 	fclose(file);
-	return error == 0 ? 0 : clog_error_set(err, -error, "%s: %s", path, strerror(error));
+	return error == 0 ? 0 : clog_error_path(err, -error, "%s", path);
 }
 
 static int check_absent(const char *folder, struct clog_error *err)

@@ -62,9 +62,10 @@ int clog_group(const struct target *target, int argc, char *argv[], struct clog_
 	if (form == NULL && count == 4 && !since && strcmp(words[0], "keep") == 0)
 		return clog_refuse(err, "invalid value '%s': " PARSE_SWITCH_EXPECTED, words[3]);
 	if (form == NULL && count > 0 && strcmp(words[0], "move") == 0)
-		return clog_refuse(err, "usage: clog group move TOPIC GROUP first | end | --since WHEN");
+		return clog_refuse_as(err, REFUSAL_USAGE_SHOWN,
+		                      "usage: clog group move TOPIC GROUP first | end | --since WHEN");
 	if (form == NULL && (count < 1 || count > 2 || since || strcmp(words[0], "list") != 0))
-		return clog_refuse(err, USAGE);
+		return clog_refuse_as(err, REFUSAL_USAGE_SHOWN, USAGE);
 	if (form != NULL)
 		request = form->request;
 	if (json && service_topic_changes(&request))

@@ -42,7 +42,7 @@ static bool has(const struct words *words, unsigned bits)
 static int explain(struct remote *remote, int status, const char *what, struct clog_error *err)
 {
 	if (status == -E2BIG || status == -EMSGSIZE || status == -ENOBUFS)
-		clog_error_set(err, status, "%s: %s", what, service_error(status)->message);
+		clog_error_set(err, status, "%s: %s", what, refusal_of(status)->sentence);
 	else
 		remote_fail(remote, status, what, err);
 	return CLOG_FAILED;
@@ -50,7 +50,7 @@ static int explain(struct remote *remote, int status, const char *what, struct c
 
 static int explain_absence(const struct words *words, struct clog_error *err)
 {
-	clog_error_set(err, -ENOENT, "no such key '%.200s'", (const char *)words->key.data);
+	clog_error_as(err, REFUSAL_NO_SUCH_KEY, "no such key '%.200s'", (const char *)words->key.data);
 	return CLOG_ABSENT;
 }
 
@@ -67,10 +67,10 @@ static int explain_change(struct remote *remote, const struct words *words, cons
 		return explain(remote, status, "nothing was changed", err);
 	const char *const key = change->at_target ? words->second.data : words->key.data;
 	if (change->offset == SERVICE_VERSION_NONE)
-		clog_error_set(err, status, "nothing was changed: the key '%.200s' does not exist", key);
+		clog_error_as(err, REFUSAL_NO_SUCH_KEY, "nothing was changed: the key '%.200s' does not exist", key);
 	else
-		clog_error_set(err, status, "nothing was changed: the key '%.200s' is at version %" PRIu64, key,
-		               change->offset);
+		clog_error_as(err, REFUSAL_VERSION_MISMATCH,
+		              "nothing was changed: the key '%.200s' is at version %" PRIu64, key, change->offset);
 	return CLOG_MISMATCH;
 }
 
@@ -175,11 +175,11 @@ static int break_locks(struct remote *remote, const struct words *words, struct 
 	                                  .locks = lock_rows,
 	                                  .lock_key = words->key,
 	                                  .lock_pid = (uint32_t)words->pid};
-	char text[SERVICE_REASON_SIZE];
 	const int rc = remote_command(remote, &command);
 	if (rc == -ESRCH) {
-		clog_error_set(err, rc, "cannot break the lock on '%.200s': %s", (const char *)words->key.data,
-		               service_log_reason(remote->service, &command, rc, text));
+		service_explain(remote->service, &command, rc, err);
+		clog_error_wrap(err, err, "cannot break the lock on '%.200s': %s", (const char *)words->key.data,
+		                err->text);
 		return CLOG_ABSENT;
 	}
 	if (service_unknown(rc)) {
@@ -302,19 +302,20 @@ static const struct verb *take_verb(struct words *words, int count, char *const 
 	if (count > 2)
 		words->second = bytes_of(rest[2]);
 	if (verb == NULL)
-		clog_refuse(err, "the subcommand must come directly after 'key'; name the log with --log");
+		clog_correct(err, "the subcommand must come directly after 'key'; name the log with --log");
 	else if (count - 1 == verb->most + 1 && verb->run != put && !log_told)
 		clog_refuse_log(rest[1], err);
 	else if (count - 1 > verb->most && verb->run == put)
-		clog_refuse(err, "unexpected argument '%s'; name the log with --log, and quote a value that has spaces",
-		            rest[verb->most + 1]);
+		clog_correct(err,
+		             "unexpected argument '%s'; name the log with --log, and quote a value that has spaces",
+		             rest[verb->most + 1]);
 	else if (count - 1 > verb->most)
 		clog_refuse_extra(rest[verb->most + 1], err);
 	else if (count - 1 < verb->least)
-		clog_refuse(err, "usage: clog key %s %s", verb->name, verb->operands);
+		clog_refuse_as(err, REFUSAL_USAGE_SHOWN, "usage: clog key %s %s", verb->name, verb->operands);
 	else if (has(words, ~verb->options))
-		clog_refuse(err, "'clog key %s' does not accept --%s", verb->name,
-		            first_option(words->given & ~verb->options));
+		clog_refuse_as(err, REFUSAL_USAGE_OF_WORD, "'clog key %s' does not accept --%s", verb->name,
+		               first_option(words->given & ~verb->options));
 	else if (verb->run == rename_key && count > 2 && strcmp(rest[1], rest[2]) == 0)
 		clog_refuse(err, "the old and new keys are the same");
 	else
@@ -336,7 +337,8 @@ static int read_value(struct words *words, struct clog_error *err)
 		               "nothing was changed: stdin is empty; to store an empty value, pass '' as VALUE");
 	else if (size > (ssize_t)sizeof value)
 		clog_error_set(err, -EMSGSIZE,
-		               "nothing was changed: the value on stdin is too large (at most %u bytes)",
+		               "nothing was changed: the value on stdin is too large (at most %u bytes); split it, or "
+		               "store it elsewhere and put its location here",
 		               SERVICE_RECORD_SIZE_MAX);
 	return size > 0 && size <= (ssize_t)sizeof value ? CLOG_OK : CLOG_FAILED;
 }

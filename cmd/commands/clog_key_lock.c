@@ -4,7 +4,9 @@
 #include "cmd/lock/once.h"
 #include "cmd/tool/clog.h"
 #include "cmd/tool/numbers.h"
+#include "cmd/tool/report.h"
 #include "cmd/tool/syntax.h"
+#include "cmd/tool/target.h"
 #include "service/text/text.h"
 
 #include <stdio.h>
@@ -68,12 +70,17 @@ int clog_key_lock(const struct target *target, int argc, char *argv[], struct cl
 		end += 2;
 	}
 	if (optind == end || end + 1 >= argc)
-		return clog_refuse(err, "missing %s", optind == end ? "KEY" : "'--' followed by the command");
+		return clog_refuse_as(err, REFUSAL_USAGE_OF_WORD, "missing %s",
+		                      optind == end ? "KEY" : "'--' followed by the command");
 	if (end - optind > 1)
 		return clog_refuse_log(argv[optind], err);
 	options.key = argv[optind];
 	options.command = argv + end + 1;
 	if (strlen(options.key) > SERVICE_LOCK_KEY_MAX)
 		return clog_refuse(err, "the key is too long to lock (at most %u bytes)", SERVICE_LOCK_KEY_MAX);
+	if (target->log == NULL)
+		report_change("locking '%.200s' in the default log 'log'; the same key in another log (--log) is "
+		              "another lock",
+		              options.key);
 	return locked_run(target, &options, err);
 }

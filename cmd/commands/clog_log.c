@@ -48,7 +48,7 @@ static int take_limit(struct words *words, bool bytes, struct clog_error *err)
 	if ((bytes ? service_parse_bytes : service_parse_time)(optarg, strlen(optarg), limit, &reason) != 0)
 		return clog_refuse(err, "invalid %s '%.64s': %s", option, optarg, reason.text);
 	return *limit != 0 ? CLOG_OK
-	                   : clog_refuse(err, "%s 0 would delete every record; for no limit, use 'none'", option);
+	                   : clog_correct(err, "%s 0 would delete every record; for no limit, use 'none'", option);
 }
 
 static int take_cap(struct words *words, struct clog_error *err)
@@ -58,7 +58,7 @@ static int take_cap(struct words *words, struct clog_error *err)
 	if (strcasecmp(optarg, "none") != 0 && service_parse_bytes(optarg, strlen(optarg), &words->cap, &reason) != 0)
 		return clog_refuse(err, "invalid --cap '%.64s': %s", optarg, reason.text);
 	return words->cap != 0 ? CLOG_OK
-	                       : clog_refuse(err, "--cap 0 would refuse every append; for no cap, use 'none'");
+	                       : clog_correct(err, "--cap 0 would refuse every append; for no cap, use 'none'");
 }
 
 static unsigned flag_bit(enum service_command_kind kind)
@@ -127,8 +127,8 @@ static int check_trim(struct remote *remote, const struct service_command *comma
 		clog_error_set(err, -EINVAL,
 		               "nothing was trimmed: with --whole-parts, the log is trimmed one whole file at a time, "
 		               "and offset %" PRIu64 " is in its first file; run 'clog retain %s --whole-parts no' "
-		               "and try again",
-		               command->offset, log.name);
+		               "and try again%s",
+		               command->offset, log.name, clog_same_server);
 		return CLOG_FAILED;
 	}
 	report_command(remote, command, before);
@@ -195,8 +195,8 @@ static int explain_spared_keys(const char *name, struct clog_error *err)
 	clog_error_set(err, -EPERM,
 	               "cannot trim a compacted log: keys would lose their current values. To delete only old values, "
 	               "run 'clog log compact %s'; to let trimming and retention delete keys, use 'clog retain %s' "
-	               "with --expire-keys yes",
-	               name, name);
+	               "with --expire-keys yes%s",
+	               name, name, clog_same_server);
 	return CLOG_FAILED;
 }
 
@@ -241,6 +241,8 @@ static int change(const struct target *target, struct service_command command, b
 	const char *const warning = rc == 0 ? service_change_warning(remote.service, &command) : NULL;
 	if (warning != NULL)
 		fprintf(stderr, "clog: %s\n", warning);
+	else if (rc == 0 && command.kind == SERVICE_COMPACT && !command.on && service_log_has_keys(&before))
+		fprintf(stderr, "clog: " SERVICE_KEYS_ENDED "\n");
 	remote_close(&remote);
 	return status;
 }
@@ -318,8 +320,9 @@ int clog_log(const struct target *target, int argc, char *argv[], struct clog_er
 	if (words.count == 2 && !words.json && !words.force && !flagged && strcmp(verb, "compact") == 0)
 		return compaction_run(target, words.rest[1], words.partial, err);
 	if (words.count != 2 || words.json || words.force || strcmp(verb, "create") != 0)
-		return clog_refuse(err, "expected 'list [--json]', 'create NAME [--compact]', 'compact NAME' or "
-		                        "'remove NAME [--force]'");
+		return clog_refuse_as(err, REFUSAL_USAGE_OF_VERBS,
+		                      "expected 'list [--json]', 'create NAME [--compact]', 'compact NAME' or "
+		                      "'remove NAME [--force]'");
 	const char *const flaw = service_log_name_flaw(words.rest[1], strlen(words.rest[1]));
 	if (flaw != NULL)
 		return clog_refuse(err, "%s", flaw);
@@ -338,10 +341,11 @@ int clog_trim(const struct target *target, int argc, char *argv[], struct clog_e
 		return CLOG_USAGE;
 	const int logs = words.count > 0 && !numbers_is_range(words.rest[0]);
 	if (words.count - logs != (words.all ? 0 : 1))
-		return clog_refuse(err, "expected either the first offset to keep or --all (which deletes every "
-		                        "record), after the log's name");
+		return clog_refuse_as(err, REFUSAL_USAGE_SHOWN,
+		                      "expected either the first offset to keep or --all (which deletes every "
+		                      "record), after the log's name");
 	if (!words.all && !numbers_read(words.rest[logs], UINT64_MAX - 1, &command.offset))
-		return clog_refuse(
+		return clog_correct(
 			err, "invalid offset '%s': expected a number; to delete by age or size, see 'clog help retain'",
 			words.rest[logs]);
 	if (target_take_log(&named, logs, words.rest, err) != CLOG_OK)
@@ -356,9 +360,9 @@ static int take_retention(const struct words *words, struct service_command *com
 		*command = (struct service_command){.kind = words->flag, .on = words->on};
 		if (words->flags != flag_bit(words->flag) || words->all || words->given != 0 || words->change ||
 		    words->cap != 0)
-			return clog_refuse(err,
-			                   "--%s cannot be combined with other settings; set it in a separate command",
-			                   service_command_row(words->flag)->word);
+			return clog_correct(err,
+			                    "--%s cannot be combined with other settings; set it in a separate command",
+			                    service_command_row(words->flag)->word);
 		return CLOG_OK;
 	}
 	const bool only_cap = words->cap != 0 && words->given == 0 && !words->all;
@@ -429,12 +433,13 @@ int clog_topic(const struct target *target, int argc, char *argv[], struct clog_
 		return CLOG_USAGE;
 	const enum service_topic_kind kind = find_topic_form(&words);
 	if (kind == SERVICE_TOPIC_KINDS && words.count == 2 && !words.all && strcmp(words.rest[0], "trim") == 0)
-		return clog_refuse(
+		return clog_correct(
 			err,
 			"missing --all, which deletes every record; to delete only old ones, use 'clog topic retain'");
 	if (kind == SERVICE_TOPIC_KINDS)
-		return clog_refuse(err, "expected 'list [PREFIX]', 'show NAME', 'create NAME [--partitions N]', "
-		                        "'retain NAME OPTION...', 'trim NAME --all' or 'remove NAME [--force]'");
+		return clog_refuse_as(err, REFUSAL_USAGE_OF_VERBS,
+		                      "expected 'list [PREFIX]', 'show NAME', 'create NAME [--partitions N]', "
+		                      "'retain NAME OPTION...', 'trim NAME --all' or 'remove NAME [--force]'");
 	const char *const name = words.count == 2 ? words.rest[1] : "";
 	const bool shows_log = kind == SERVICE_TOPIC_SHOW && service_log_name_flaw(name, strlen(name)) == NULL;
 	if (kind != SERVICE_TOPICS_LIST && !shows_log && service_topic_flaw(name) != NULL)

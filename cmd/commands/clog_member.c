@@ -82,7 +82,7 @@ static int read_text(int folder, const char *path, char text[MEMBERS_TEXT_CELL_S
 	if (fd >= 0)
 		close(fd);
 	if (size < 0 && code != ENOENT)
-		return clog_error_set(err, -code, "%s: %s", path, strerror(code));
+		return clog_error_path(err, -code, "%s", path);
 	text[size > 0 ? size : 0] = '\0';
 	text[strcspn(text, "\n")] = '\0';
 	if (text[0] == '\0')
@@ -150,11 +150,12 @@ static int list(const struct words *words, struct clog_error *err)
 /* ---- Change ---- */
 
 /* What an errno of the mount means for a change of the members. */
-static int explain(int code, const char *member, const char *path, enum service_command_kind kind,
+static int explain(int code, const char *member, const char *path, const struct service_command *command,
                    struct clog_error *err)
 {
 	char role[MEMBERS_TEXT_CELL_SIZE];
-	const bool known = kind == SERVICE_TRANSFER && read_text(AT_FDCWD, path, role, NULL) == 0 && role[0] != '-';
+	const bool known = command->kind == SERVICE_TRANSFER && read_text(AT_FDCWD, path, role, NULL) == 0 &&
+	                   role[0] != '-';
 	if (code == ENOENT && !known)
 		clog_error_set(err, -code, "no such member '%s' (%s); if clog is mounted elsewhere, pass --mount DIR",
 		               member, path);
@@ -163,7 +164,7 @@ static int explain(int code, const char *member, const char *path, enum service_
 			err, -code,
 			"cannot change the member '%s' (%s): the clogd that served this mount is no longer running",
 			member, path);
-	else if (!members_text_explain(member, known ? role : NULL, kind, -code, err))
+	else if (!members_text_explain(NULL, command, member, known ? role : NULL, -code, err))
 		clog_error_set(err, -code, "cannot change the member '%s' (%s): %s", member, path, strerror(code));
 	return CLOG_FAILED;
 }
@@ -173,7 +174,8 @@ static int remove_member(const struct words *words, const char *member, struct c
 	char path[PATH_MAX];
 	if (path_of(path, words->mount, member, "", err) != 0)
 		return CLOG_USAGE;
-	return rmdir(path) == 0 ? CLOG_OK : explain(errno, member, path, SERVICE_REMOVE, err);
+	return rmdir(path) == 0 ? CLOG_OK
+	                        : explain(errno, member, path, &(struct service_command){.kind = SERVICE_REMOVE}, err);
 }
 
 static int write_role(const struct words *words, const char *member, const char *role, struct clog_error *err)
@@ -181,14 +183,15 @@ static int write_role(const struct words *words, const char *member, const char 
 	char path[PATH_MAX];
 	if (path_of(path, words->mount, member, "/role", err) != 0)
 		return CLOG_USAGE;
-	const enum service_command_kind kind = strcmp(role, "leader") == 0 ? SERVICE_TRANSFER : SERVICE_SET_ROLE;
+	struct service_command command = {0};
+	members_text_set_up(&command, role);
 	const int fd = open(path, O_WRONLY | O_CLOEXEC);
 	if (fd < 0)
-		return explain(errno, member, path, kind, err);
+		return explain(errno, member, path, &command, err);
 	const ssize_t size = write(fd, role, strlen(role));
 	const int code = errno;
 	close(fd);
-	return size >= 0 ? CLOG_OK : explain(code, member, path, kind, err);
+	return size >= 0 ? CLOG_OK : explain(code, member, path, &command, err);
 }
 
 /* role: NULL removes the member. */
@@ -225,7 +228,7 @@ int clog_member(const struct target *target, int argc, char *argv[], struct clog
 			return clog_refuse(err, "invalid role '%s': expected voter, standby or spare", words.others[2]);
 		return change(&words, words.others[1], words.others[2], err);
 	}
-	return clog_refuse(err, "expected 'list', 'remove NAME' or 'role NAME ROLE'");
+	return clog_refuse_as(err, REFUSAL_USAGE_OF_VERBS, "expected 'list', 'remove NAME' or 'role NAME ROLE'");
 }
 
 int clog_transfer(const struct target *target, int argc, char *argv[], struct clog_error *err)
@@ -235,6 +238,6 @@ int clog_transfer(const struct target *target, int argc, char *argv[], struct cl
 	if (status != CLOG_OK)
 		return status;
 	if (words.count != 1)
-		return clog_refuse(err, "expected the name of one member");
+		return clog_refuse_as(err, REFUSAL_USAGE_SHOWN, "expected the name of one member");
 	return change(&words, words.others[0], "leader", err);
 }

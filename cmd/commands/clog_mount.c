@@ -121,11 +121,11 @@ static int take_words(struct mounted *mounted, int argc, char *argv[], struct cl
 			return status;
 	}
 	if (argc == optind)
-		return clog_refuse(err, "missing mount point");
+		return clog_refuse_as(err, REFUSAL_USAGE_OF_WORD, "missing mount point");
 	if (argc - optind > 1)
-		return clog_refuse(err,
-		                   "expected one mount point, but got '%s' and '%s'; name the server with --server",
-		                   argv[optind], argv[optind + 1]);
+		return clog_correct(err,
+		                    "expected one mount point, but got '%s' and '%s'; name the server with --server",
+		                    argv[optind], argv[optind + 1]);
 	mounted->options.folder = argv[optind];
 	if (mounted->auth.owner != geteuid() && !mounted->options.allow_other)
 		return clog_refuse(

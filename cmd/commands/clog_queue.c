@@ -46,7 +46,7 @@ static int plan_names(struct queue_plan *plan, const struct words *words, const 
 		if (target_name_reader(&named, &name, err) != CLOG_OK)
 			return CLOG_USAGE;
 		if (plan->reader != NULL && strcmp(plan->reader, name) != 0)
-			return clog_refuse(err, "conflicting reader names; specify either LOG/READER or --reader");
+			return clog_correct(err, "conflicting reader names; specify either LOG/READER or --reader");
 		plan->reader = name;
 	}
 	plan->log = named.log;
@@ -69,8 +69,8 @@ static int plan_delivery(struct queue_plan *plan, const struct words *words, str
 	const char *const dead = value_of(words, OPTION_QUEUE_DEAD_LETTER,
 	                                  strcasecmp(attempts, "none") == 0 ? NULL : usual);
 	if (dead == usual && strlen(usual) >= SERVICE_LOG_NAME_SIZE)
-		return clog_refuse(err, "the log name is too long to add '" DEAD_LETTER_SUFFIX
-		                        "' to it; name the dead-letter log with --dead-letter");
+		return clog_correct(err, "the log name is too long to add '" DEAD_LETTER_SUFFIX
+		                         "' to it; name the dead-letter log with --dead-letter");
 	if (asprintf(&text, "in_flight=%s\ntimeout=%s\nretry=%s\ndelay=%s\nattempts=%s\n%s%s",
 	             value_of(words, OPTION_QUEUE_IN_FLIGHT, "16"), value_of(words, OPTION_QUEUE_TIMEOUT, "5m"),
 	             value_of(words, OPTION_QUEUE_RETRY, "10s..10m"), value_of(words, OPTION_QUEUE_DELAY, "none"),
@@ -280,5 +280,6 @@ int clog_queue(const struct target *target, int argc, char *argv[], struct clog_
 		return create(target, &words, argv[optind + 1], err);
 	if (argc - optind == 1 && strcmp(argv[optind], "list") == 0 && !words.has_settings)
 		return reader_list(target, READER_LIST_QUEUES, words.json, err);
-	return clog_refuse(err, "expected 'create LOG[/READER] [OPTION]...' or 'list [--json]'");
+	return clog_refuse_as(err, REFUSAL_USAGE_OF_VERBS,
+	                      "expected 'create LOG[/READER] [OPTION]...' or 'list [--json]'");
 }

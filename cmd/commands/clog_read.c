@@ -77,12 +77,11 @@ static int take_option(struct words *words, int found, char *const argv[], struc
 		return CLOG_OK;
 	case OPTION_TAIL_FROM:
 		words->from_told = true;
-		return numbers_read(optarg, UINT64_MAX - 1, &words->from)
-		               ? CLOG_OK
-		               : clog_refuse(err,
-		                             "invalid offset '%s' for --from: expected a number; for a time, use 'clog "
-		                             "read --since'",
-		                             optarg);
+		if (numbers_read(optarg, UINT64_MAX - 1, &words->from))
+			return CLOG_OK;
+		return clog_correct(
+			err, "invalid offset '%s' for --from: expected a number; for a time, use 'clog read --since'",
+			optarg);
 	case OPTION_READ_COUNT:
 	case OPTION_TAIL_COUNT:
 		words->count_told = true;
@@ -123,12 +122,12 @@ static int take_operands(struct words *words, int count, char *const rest[], str
 {
 	const int logs = count > 0 && !numbers_is_range(rest[0]);
 	if (count > logs + 1)
-		return clog_refuse(
+		return clog_correct(
 			err, "unexpected argument '%s'; name the log and then one range, as in 'clog read LOG 5..9'",
 			rest[logs + 1]);
 	if (logs > 0 && strchr(rest[0], '/') != NULL)
-		return clog_refuse(err, "invalid log name '%s'; give the name without a path, or use --reader LOG/NAME",
-		                   rest[0]);
+		return clog_correct(
+			err, "invalid log name '%s'; give the name without a path, or use --reader LOG/NAME", rest[0]);
 	words->range = count > logs ? rest[logs] : NULL;
 	if (target_take_log(&words->target, logs, rest, err) != CLOG_OK)
 		return CLOG_USAGE;
@@ -215,7 +214,7 @@ static int check_read(const struct words *words, struct clog_error *err)
 {
 	const struct consume_options *const consume = &words->consume;
 	if (consume->command != NULL && consume->reader == NULL)
-		return clog_refuse(err, "--exec needs --reader LOG/NAME; 'clog reader list --all' shows the readers");
+		return clog_correct(err, "--exec needs --reader LOG/NAME; 'clog reader list --all' shows the readers");
 	if (consume->command != NULL && words->text != RECORD_TEXT_BYTES)
 		return clog_refuse(err, "--exec cannot be used with --offsets or --json");
 	if (consume->command == NULL && (consume->jobs != 0 || consume->attempts != 0 || consume->dead_letter != NULL))
@@ -234,10 +233,10 @@ static int check_read(const struct words *words, struct clog_error *err)
 	if (beginnings > 1)
 		return clog_refuse(err, "specify only one starting point: OFFSET, --since or --reader");
 	if (beginnings == 0 && !words->until_told && !words->count_told && !words->kept)
-		return clog_refuse(err,
-		                   "missing OFFSET, --since or --reader; to read everything, run 'clog read %s%s0..', "
-		                   "or give a range such as 5..9",
-		                   log != NULL ? log : "", log != NULL ? " " : "");
+		return clog_correct(err,
+		                    "missing OFFSET, --since or --reader; to read everything, run 'clog read %s%s0..', "
+		                    "or give a range such as 5..9%s",
+		                    log != NULL ? log : "", log != NULL ? " " : "", clog_same_server);
 	return CLOG_OK;
 }
 

@@ -73,8 +73,8 @@ static int take_place(struct words *words, struct clog_error *err)
 		valid = words->place != AT_OFFSET || numbers_read(value, UINT64_MAX - 1, &words->command.offset);
 	}
 	if (!valid && words->place == AT_OFFSET && value != NULL)
-		return clog_refuse(err, "invalid position '%.64s'; usage: clog reader %s %s", value, words->verb->word,
-		                   words->verb->usage);
+		return clog_correct(err, "invalid position '%.64s'; usage: clog reader %s %s", value, words->verb->word,
+		                    words->verb->usage);
 	return valid ? CLOG_OK : refuse_usage(words->verb->word, err);
 }
 
@@ -83,8 +83,8 @@ static int take_flag(struct words *words, struct clog_error *err)
 	const char *const value = words->arguments[0];
 	return parse_switch(value, strlen(value), &words->command.on)
 	               ? CLOG_OK
-	               : clog_refuse(err, "invalid value '%.64s'; usage: clog reader %s %s", value, words->verb->word,
-	                             words->verb->usage);
+	               : clog_correct(err, "invalid value '%.64s'; usage: clog reader %s %s", value, words->verb->word,
+	                              words->verb->usage);
 }
 
 static int switch_on(struct words *words, struct clog_error *err)
@@ -279,8 +279,8 @@ static int change_at(struct remote *remote, struct words *words, int index, cons
 	numbers_read(words->arguments[index], UINT64_MAX - 1, &words->command.offset);
 	if (give_command(remote, words, &cause) == CLOG_OK)
 		return CLOG_OK;
-	clog_error_set(err, cause.code, "offset %" PRIu64 ": %s%s", words->command.offset, cause.text,
-	                                index > 0 ? done : "");
+	clog_error_wrap(err, &cause, "offset %" PRIu64 ": %s%s", words->command.offset, cause.text,
+	                index > 0 ? done : "");
 	return CLOG_FAILED;
 }
 
@@ -371,7 +371,7 @@ static int refuse_usage(const char *word, struct clog_error *err)
 			snprintf(forms + strlen(forms), sizeof forms - strlen(forms), "%s%s %s",
 			         forms[0] != '\0' ? ", or " : "", word, verb->usage);
 	}
-	return forms[0] != '\0' ? clog_refuse(err, "usage: clog reader %s", forms)
+	return forms[0] != '\0' ? clog_refuse_as(err, REFUSAL_USAGE_SHOWN, "usage: clog reader %s", forms)
 	                        : clog_refuse(err, "the subcommand must come directly after 'reader'");
 }
 
@@ -433,11 +433,11 @@ static int take_words(struct words *words, int argc, char *argv[], struct clog_e
 static void suggest_slash(struct clog_error *err)
 {
 	char **const rest = syntax_seen.operands;
-	const struct clog_error said = *err;
 	if (syntax_seen.count > 2 && strchr(rest[1], '/') == NULL && isalpha((unsigned char)rest[2][0]) &&
-	    strchr(rest[2], '=') == NULL && strcmp(rest[0], "list") != 0)
-		clog_error_set(err, said.code, "%s; if '%s' is the log, write %s/%s", said.text, rest[1], rest[1],
-		               rest[2]);
+	    strchr(rest[2], '=') == NULL && strcmp(rest[0], "list") != 0) {
+		clog_error_wrap(err, err, "%s; if '%s' is the log, write %s/%s", err->text, rest[1], rest[1], rest[2]);
+		err->has_advice = true;
+	}
 }
 
 static int carry_out(struct remote *remote, struct words *words, struct clog_error *err)

@@ -221,7 +221,7 @@ int clog_recover(const struct target *target, int argc, char *argv[], struct clo
 		json = json || found == OPTION_RECOVER_JSON;
 	}
 	if (argc - optind != 1)
-		return clog_refuse(err, "expected one data folder");
+		return clog_refuse_as(err, REFUSAL_USAGE_SHOWN, "expected one data folder");
 	if (json && yes)
 		return clog_refuse(err, "--json and --yes cannot be used together");
 	if (force && !yes)

@@ -10,6 +10,7 @@
 #include "cmd/options/options.h"
 #include "cmd/tool/output.h"
 #include "cmd/tool/progress.h"
+#include "cmd/tool/report.h"
 #include "cmd/tool/syntax.h"
 #include "cmd/tool/target.h"
 #include "log/crc.h"
@@ -212,15 +213,18 @@ static int select_log(struct backup_reader *reader, const char *only, bool narro
 	for (size_t i = 0; i < SERVICE_LOG_SLOTS; i++)
 		found = found || strcmp(reader->state.logs[i].name, only) == 0;
 	if (!found)
-		return clog_error_set(err, -ENOENT, "the backup %s has no log '%s'", reader->path, only);
+		return clog_error_set(
+			err, -ENOENT,
+			"the backup %s has no log '%s'; check the name, or omit --log to restore all logs",
+			reader->path, only);
 	const int rc = narrow ? backup_narrow(&reader->state, only) : 0;
-	return rc == 0 ? 0 : clog_error_set(err, rc, "%s: %s", reader->path, strerror(-rc));
+	return rc == 0 ? 0 : clog_error_path(err, rc, "%s", reader->path);
 }
 
 static int take_settings(struct restoring *to, const char *path, struct clog_error *err)
 {
 	const int rc = to->state->size > 0 ? cluster_saved_decode(to->state->data, to->state->size, take_level, to) : 0;
-	return rc == 0 ? 0 : clog_error_set(err, rc, "%s: %s", path, strerror(-rc));
+	return rc == 0 ? 0 : clog_error_path(err, rc, "%s", path);
 }
 
 /* Copies the backup into the new data folder. Returns the number of losses (only with --salvage), or an error. */
@@ -307,6 +311,8 @@ static int tell(const struct backup_state *state, const struct words *words, str
 		        "clog: %s/" BACKUP_STATE " is damaged or missing; its copy was used, so nothing is lost\n",
 		        words->backup);
 	warn_of_versions(state);
+	report_change("new records will reuse the offsets after the backup's end, so check any offset that a program "
+	              "has saved");
 	warn_of_owner(words->data);
 	const int status = output_print(
 		err,
@@ -384,7 +390,8 @@ static int take_words(struct words *words, int argc, char *argv[], struct clog_e
 			return clog_refuse_option(found, argv, err);
 	}
 	if (argc - optind != 2)
-		return clog_refuse(err, "expected a backup folder (or - for stdin) and the data folder to create");
+		return clog_refuse_as(err, REFUSAL_USAGE_SHOWN,
+		                      "expected a backup folder (or - for stdin) and the data folder to create");
 	words->backup = argv[optind];
 	words->data = argv[optind + 1];
 	cert_notes_member(words->data, &words->name, &words->cluster, &words->certified);
@@ -407,6 +414,8 @@ int clog_restore(const struct target *target, int argc, char *argv[], struct clo
 	status = rc == 0 ? restore(&reader, &words, err) : CLOG_FAILED;
 	backup_reader_close(&reader);
 	const struct clog_error cause = *err;
+	if (rc == -ENOTDIR)
+		clog_error_advise(err, rc, "pass a backup file on stdin: 'clog restore - DATADIR < FILE'");
 	if (!words.salvage && (cause.code == -EBADMSG || (backup_is_damage(rc) && backup_reader_finds(words.backup))))
 		clog_error_set(err, cause.code, "%s; to restore all undamaged records, use --salvage", cause.text);
 	return status;

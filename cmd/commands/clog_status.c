@@ -4,6 +4,7 @@
 #include "cmd/commands/members_text.h"
 #include "cmd/commands/mount_caveats.h"
 #include "cmd/commands/reader_notes.h"
+#include "cmd/commands/status.h"
 #include "cmd/tool/clog.h"
 #include "cmd/tool/json_line.h"
 #include "cmd/tool/output.h"
@@ -180,6 +181,12 @@ static int print_with_caveats(struct remote *remote, bool json, struct clog_erro
 		warn_of_backlog(client_mount_caveats(remote->clients[0]));
 	}
 	return status;
+}
+
+int status_print(struct remote *remote, struct clog_error *err)
+{
+	output_assume_people();
+	return print_with_caveats(remote, false, err);
 }
 
 static bool has_members(const struct remote *remote)

@@ -71,12 +71,13 @@ static int take_words(struct words *words, int argc, char *argv[], struct clog_e
 	const bool creates = strcmp(words->command, "create") == 0;
 	if (!(lists && count == 1) && !(creates && count == 2) &&
 	    !(strcmp(words->command, "revoke") == 0 && count == 2))
-		return clog_refuse(err, "expected 'create NAME', 'list' or 'revoke NAME'");
+		return clog_refuse_as(err, REFUSAL_USAGE_OF_VERBS, "expected 'create NAME', 'list' or 'revoke NAME'");
 	if (words->json && !lists)
 		return clog_refuse(err, "--json works only with 'clog token list'");
 	if (creates && words->grant == NULL)
-		return clog_refuse(err, "missing --grant: specify one or more of produce, read, consume, observe and "
-		                        "admin, separated by commas");
+		return clog_refuse_as(err, REFUSAL_USAGE_OF_WORD,
+		                      "missing --grant: specify one or more of produce, read, consume, observe and "
+		                      "admin, separated by commas");
 	if (!creates && (words->grant != NULL || words->out != NULL || words->ttl_s != 0))
 		return clog_refuse(err, "--grant, --ttl and --out work only with 'clog token create'");
 	return CLOG_OK;
@@ -100,8 +101,12 @@ static int open_out(const char *path, int *file, struct clog_error *err)
 	*file = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
 	if (*file >= 0)
 		return CLOG_OK;
-	clog_error_set(err, -errno, "%s: %s", path,
-	               errno == EEXIST ? "the file already exists and will not be overwritten" : strerror(errno));
+	if (errno == EEXIST)
+		clog_error_set(err, -EEXIST,
+		               "%s: the file already exists and will not be overwritten; give --out another path",
+		               path);
+	else
+		clog_error_path(err, -errno, "%s", path);
 	return CLOG_FAILED;
 }
 
@@ -112,7 +117,7 @@ static int write_out(const char *path, int file, const char *text, struct clog_e
 	const int size = snprintf(line, sizeof line, "%s\n", text);
 	if (write(file, line, (size_t)size) == size && fsync(file) == 0)
 		return CLOG_OK;
-	clog_error_set(err, -errno, "%s: %s", path, strerror(errno));
+	clog_error_path(err, -errno, "%s", path);
 	return CLOG_FAILED;
 }
 
@@ -121,10 +126,10 @@ static int refuse_taken(void *arg, const struct service_setting *settings, size_
 	const struct words *const words = arg;
 	if (settings_find(settings, count, words->key) == NULL)
 		return CLOG_OK;
-	clog_error_set(
-		err, -EEXIST,
-		"the token '%s' already exists; choose another name, or lock its users out: run 'clog token revoke %s'",
-		words->name, words->name);
+	clog_error_set(err, -EEXIST,
+	               "the token '%s' already exists; choose another name, or lock its users out: run 'clog token "
+	               "revoke %s'%s",
+	               words->name, words->name, clog_same_server);
 	return CLOG_FAILED;
 }
 
@@ -287,7 +292,7 @@ static int refuse_missing(void *arg, const struct service_setting *settings, siz
 	const struct words *const words = arg;
 	if (settings_find(settings, count, words->key) != NULL)
 		return CLOG_OK;
-	clog_error_set(err, -ENOENT, "no such token '%s'", words->name);
+	clog_error_as(err, REFUSAL_NO_SUCH_TOKEN, "no such token '%s'", words->name);
 	return CLOG_FAILED;
 }
 

@@ -20,8 +20,8 @@ static int set_flag(struct remote *remote, uint32_t log, const char *name, enum 
 	const int rc = remote_command(remote, &(struct service_command){.kind = kind, .log = log, .on = true});
 	if (rc == 0)
 		return CLOG_OK;
-	snprintf(what, sizeof what, "the log was created, but you still need to run 'clog retain %s --%s'", name,
-	         service_command_row(kind)->word);
+	snprintf(what, sizeof what, "the log was created, but you still need to run 'clog retain %s --%s'%s", name,
+	         service_command_row(kind)->word, clog_same_server);
 	remote_fail(remote, rc, what, err);
 	/* Word the error now: removing the log overwrites the server's message. An append may make removal fail. */
 	struct clog_error undone = {0};

@@ -85,7 +85,7 @@ static int find_folder(struct translation *to, const char *word, struct clog_err
 	const int fd = descriptor_of(word);
 	const int rc = fd >= 0 ? fstab_origin_mounted(&to->origin, to->folder) : make_absolute(to->folder, word);
 	if (rc != 0)
-		return clog_error_set(err, rc, "%s: %s", word, strerror(-rc));
+		return clog_error_path(err, rc, "%s", word);
 	device = fd;
 	return 0;
 }

@@ -209,7 +209,7 @@ static int prepare(struct run *run)
 	run->first = run->offset = log.first_offset;
 	run->next = log.next_offset;
 	if (run->load->read && run->first == run->next)
-		return clog_error_set(run->err, -ENOENT, "the log is empty: there is nothing to read");
+		return clog_error_set(run->err, -ENOENT, "the log is empty; name one that has records to read");
 	run->requests = calloc(count, sizeof run->requests[0]);
 	run->record = malloc(run->load->size);
 	run->alarm = timerfd_create(CLOCK_MONOTONIC, TFD_NONBLOCK | TFD_CLOEXEC);
@@ -274,5 +274,8 @@ int load_run(struct load *load, struct remote *remote, struct clog_error *err)
 	char what[96];
 	snprintf(what, sizeof what, "the benchmark stopped after %" PRIu64 " requests because a request failed",
 	         run.done);
-	return remote_fail(remote, run.failure, what, err);
+	remote_fail(remote, run.failure, what, err);
+	clog_error_advise(err, run.failure,
+	                  run.failure == -ENODATA ? "name a scratch log that is not compacted" : NULL);
+	return CLOG_FAILED;
 }

@@ -129,7 +129,7 @@ static bool find_member(struct remote *remote, const char *name, struct service_
 	return false;
 }
 
-static void set_up(struct service_command *command, const char *role)
+void members_text_set_up(struct service_command *command, const char *role)
 {
 	command->kind = role == NULL ? SERVICE_REMOVE : SERVICE_SET_ROLE;
 	if (role == NULL)
@@ -141,17 +141,17 @@ static void set_up(struct service_command *command, const char *role)
 			command->role = (enum service_role)value;
 }
 
-bool members_text_explain(const char *name, const char *has, enum service_command_kind kind, int status,
-                          struct clog_error *err)
+bool members_text_explain(struct service *service, const struct service_command *command, const char *name,
+                          const char *has, int status, struct clog_error *err)
 {
-	const char *const reason = service_member_reason(kind, status);
+	struct clog_error cause;
 	/* To members of earlier versions a standby is no such member. */
-	if (kind == SERVICE_TRANSFER && (status == -EINVAL || status == -ENOENT) && has != NULL &&
+	if (command->kind == SERVICE_TRANSFER && (status == -EINVAL || status == -ENOENT) && has != NULL &&
 	    strcmp(has, service_role_name(SERVICE_VOTER)) != 0)
-		clog_error_set(err, status, "nothing was changed: '%s' is a %s, and only a voter can become the leader",
-		               name, has);
-	else if (reason != NULL)
-		clog_error_set(err, status, "%s: %s", name, reason);
+		clog_error_as(err, REFUSAL_NOT_A_VOTER,
+		              "nothing was changed: '%s' is a %s, and only a voter can become the leader", name, has);
+	else if (service_explain(service, command, status, &cause))
+		clog_error_wrap(err, &cause, "%s: %s", name, cause.text);
 	else
 		return false;
 	return true;
@@ -162,7 +162,7 @@ static void explain(const struct remote *remote, int status, const struct servic
 {
 	char what[192];
 	const char *const role = command->member != 0 ? service_role_name(member->role) : NULL;
-	if (members_text_explain(name, role, command->kind, status, err))
+	if (members_text_explain(remote->service, command, name, role, status, err))
 		return;
 	snprintf(what, sizeof what, "%s: %s", name,
 	         service_unknown(status) ? "the outcome is unknown (the change may still take effect)"
@@ -178,7 +178,7 @@ int members_text_change(const struct target *target, const char *name, const cha
 	const int opened = remote_open(&remote, target, 1, err);
 	if (opened != CLOG_OK)
 		return opened;
-	set_up(&command, role);
+	members_text_set_up(&command, role);
 	int status = -ENOENT;
 	if (find_member(&remote, name, &member)) {
 		command.member = member.id;

@@ -30,7 +30,9 @@ void members_text_array(struct json_out *json, struct remote *remote);
 int members_text_change(const struct target *target, const char *name, const char *role, struct clog_error *err);
 /* Sets a sentence for a change of a member that failed with a status; has is the role it has, NULL: not known. False: there is
  * none for that status. */
-bool members_text_explain(const char *name, const char *has, enum service_command_kind kind, int status,
-                          struct clog_error *err);
+bool members_text_explain(struct service *service, const struct service_command *command, const char *name,
+                          const char *has, int status, struct clog_error *err);
+/* Makes the command that gives a member this role, or "leader"; NULL removes it. */
+void members_text_set_up(struct service_command *command, const char *role);
 
 #endif

@@ -9,9 +9,11 @@
 #include "cmd/tool/clog.h"
 #include "cmd/tool/output.h"
 #include "cmd/tool/remote.h"
+#include "cmd/tool/report.h"
 #include "cmd/tool/target.h"
 #include "cmd/tool/topics.h"
 #include "service/cursor.h"
+#include "service/readers/early.h"
 #include "service/readers/queue.h"
 
 #include <errno.h>
@@ -19,6 +21,9 @@
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/ioctl.h>
+#include <sys/stat.h>
+#include <unistd.h>
 
 #define FLUSH_SIZE (48u << 10) /* flush and acknowledge the output after this many bytes */
 
@@ -33,6 +38,35 @@ static int flush(struct jobs_source *source, size_t *unflushed)
 	return status;
 }
 
+static bool prints_to_pipe(void)
+{
+	struct stat attr;
+	return fstat(STDOUT_FILENO, &attr) == 0 && S_ISFIFO(attr.st_mode);
+}
+
+/* Printing a record acknowledges it, which may surprise in two cases. */
+static void warn_of_printing(const struct jobs_source *source, uint64_t offset)
+{
+	if (service_early_finishes_jobs(&source->reader))
+		fprintf(stderr,
+		        "clog: warning: without --exec, this marks the queue's jobs as done; to undo that, run 'clog "
+		        "reader move %s/%s %" PRIu64 "'%s, and to look at jobs use 'clog tail'\n",
+		        source->log.name, source->reader.name, offset, clog_same_server);
+	else if (prints_to_pipe())
+		report_change("records count as done once they are in the pipe; use --exec to wait for the program");
+}
+
+/* After the program at the other end of stdout has gone. */
+static void warn_of_unread(void)
+{
+	int size = 0;
+	if (prints_to_pipe() && ioctl(STDOUT_FILENO, FIONREAD, &size) == 0 && size > 0)
+		fprintf(stderr,
+		        "clog: warning: the program has left %d bytes in the pipe, whose records may count as done; "
+		        "use --exec to wait for the program\n",
+		        size);
+}
+
 static int print_all(struct jobs_source *source)
 {
 	struct service_read read = {0};
@@ -42,6 +76,8 @@ static int print_all(struct jobs_source *source)
 		const int rc = jobs_next_held(source, unflushed > 0 ? 0 : JOBS_LOOK_MS, &read);
 		if (rc == 0) {
 			jobs_warn_if_early(source);
+			if (left == source->options->count)
+				warn_of_printing(source, read.record.offset);
 			status = record_text_write(source->options->text, &read, source->err);
 			left--;
 			unflushed += read.data_size + 1;
@@ -184,7 +220,7 @@ static int consume_with_handlers(struct jobs_source *source)
 {
 	const int rc = handlers_open(source->handlers, source->options->command, (size_t)source->options->jobs);
 	if (rc != 0)
-		return clog_fail(source->err, rc, "cannot run the command: %s", strerror(-rc));
+		return handler_explain(rc, source->err);
 	const int status = consume(source);
 	handlers_close(source->handlers);
 	return status;
@@ -206,6 +242,8 @@ int consume_run(const struct target *target, const struct consume_options *optio
 	source.dead_letter.log = options->dead_letter;
 	const int status = options->command != NULL ? consume_with_handlers(&source) : consume(&source);
 	const int ending = status == CLOG_OK ? stop_signal : err->code == -EPIPE && pipe_ends ? SIGPIPE : 0;
+	if (status != CLOG_OK && err->code == -EPIPE && options->command == NULL)
+		warn_of_unread();
 	if (ending != 0)
 		init_die(ending);
 	return status;

@@ -1,5 +1,6 @@
 #include "cmd/consume/handler.h"
 
+#include "cmd/tool/clog.h"
 #include "cmd/tool/descendants.h"
 #include "service/service.h"
 
@@ -241,4 +242,12 @@ pid_t handler_kill(const struct handler *handler)
 	kill(handler->child, SIGSTOP);
 	const pid_t denied = descendants_kill(handler->child, 0);
 	return kill(handler->child, SIGKILL) != 0 && errno == EPERM ? handler->child : denied;
+}
+
+int handler_explain(int error, struct clog_error *err)
+{
+	clog_error_set(err, -ENOEXEC, "cannot run the command: %s", strerror(-error));
+	if (error == -ENOENT || error == -EACCES)
+		err->refusal = error == -ENOENT ? REFUSAL_NO_SUCH_PROGRAM : REFUSAL_NOT_EXECUTABLE;
+	return CLOG_FAILED;
 }

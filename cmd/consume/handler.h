@@ -48,4 +48,8 @@ bool handler_ended(struct handler *handler, struct handlers *handlers, bool reap
 /* Kills the command and its descendants. Returns one of these that clog may not signal, or 0. */
 pid_t handler_kill(const struct handler *handler);
 
+struct clog_error;
+/* Says in err that the command cannot be run, with this negative errno. Returns CLOG_FAILED. */
+int handler_explain(int error, struct clog_error *err);
+
 #endif

@@ -149,11 +149,12 @@ static bool is_general(struct job *job, int result)
 	}
 	if (result > 0 && blames_record(job))
 		return false;
-	clog_error_set(err, -ENOEXEC, "cannot run the command: %s",
-	               result == -EPIPE ? "the helper process that forwards stderr ('exec-stderr') has exited"
-	                                : strerror(result < 0                    ? -result
-	                                           : result == HANDLER_NOT_FOUND ? ENOENT
-	                                                                         : EACCES));
+	if (result == -EPIPE)
+		clog_error_set(
+			err, -ENOEXEC,
+			"cannot run the command: the helper process that forwards stderr ('exec-stderr') has exited");
+	else
+		handler_explain(result < 0 ? result : result == HANDLER_NOT_FOUND ? -ENOENT : -EACCES, err);
 	return true;
 }
 

@@ -1,6 +1,7 @@
 #include "cmd/consume/relay.h"
 
 #include "base/chain/chain.h"
+#include "cmd/consume/reason.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -15,16 +16,14 @@
 
 /* ---- The sidecar ----
  *
- * Each message is a stream's number. With a pipe attached, it opens that stream; without, it requests the last line. */
+ * Each message is a stream's number. With a pipe attached, it opens that stream; without, it requests the reason. */
 
-/* One handler's stderr. It is freed once its pipe has ended and clog has asked for its last line. */
+/* One handler's stderr. It is freed once its pipe has ended and clog has asked for its reason. */
 struct stream {
-	struct stream *next, **place; /* in the list of streams whose last line clog has not requested yet */
+	struct stream *next, **place; /* in the list of streams whose reason clog has not requested yet */
 	uint64_t number;
 	int pipe;                        /* -1 after end of file */
-	char line[SERVICE_FAILURE_SIZE]; /* the start of the last line, without leading white space */
-	size_t line_size;
-	bool line_ended;
+	struct reason reason;
 };
 
 struct streams {
@@ -32,19 +31,6 @@ struct streams {
 	size_t open; /* descriptors being watched: the pipes and the socket */
 	struct stream *unasked;
 };
-
-static void note_line(struct stream *stream, const char *bytes, size_t size)
-{
-	for (size_t i = 0; i < size; i++) {
-		if (stream->line_ended && (unsigned char)bytes[i] <= ' ')
-			continue;
-		if (stream->line_ended)
-			stream->line_size = 0;
-		stream->line_ended = bytes[i] == '\n' || bytes[i] == '\r';
-		if (stream->line_size < sizeof stream->line)
-			stream->line[stream->line_size++] = bytes[i];
-	}
-}
 
 /* Writes to stderr, and drops the bytes on an error: a broken stderr is no reason for a handler to fail. */
 static void write_all(const char *bytes, size_t size)
@@ -67,7 +53,7 @@ static int copy(struct stream *stream)
 	const ssize_t size = read(stream->pipe, chunk, sizeof chunk);
 	if (size <= 0)
 		return 0;
-	note_line(stream, chunk, (size_t)size);
+	reason_add(&stream->reason, chunk, (size_t)size);
 	write_all(chunk, (size_t)size);
 	return (int)size;
 }
@@ -90,7 +76,7 @@ static void begin(struct streams *streams, uint64_t number, int pipe)
 	struct stream *stream = malloc(sizeof *stream);
 	if (stream == NULL)
 		_exit(1);
-	*stream = (struct stream){.number = number, .pipe = pipe, .line_ended = true};
+	*stream = (struct stream){.number = number, .pipe = pipe};
 	CHAIN_JOIN(streams->unasked, stream, next, place);
 	watch(streams, pipe, stream);
 }
@@ -104,7 +90,7 @@ static void end(struct streams *streams, struct stream *stream)
 		free(stream);
 }
 
-/* Sends clog a stream's last line. Copies only the bytes now in the pipe, as a background child may write forever. */
+/* Sends clog a stream's reason. Copies only the bytes now in the pipe, as a background child may write forever. */
 static void answer(struct streams *streams, int socket, uint64_t number)
 {
 	char line[SERVICE_FAILURE_SIZE] = "";
@@ -118,7 +104,7 @@ static void answer(struct streams *streams, int socket, uint64_t number)
 		ioctl(stream->pipe, FIONREAD, &left);
 	for (int copied = 1; left > 0 && copied > 0; left -= copied)
 		copied = copy(stream);
-	service_failure_copy(line, stream->line, stream->line_size);
+	reason_find(&stream->reason, line);
 	sidecar_send(socket, line, sizeof line, -1);
 	CHAIN_LEAVE(stream, next, place);
 	if (stream->pipe < 0)

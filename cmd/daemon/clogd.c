@@ -22,6 +22,7 @@
 #include "cmd/daemon/places.h"
 #include "cmd/daemon/preflight.h"
 #include "cmd/daemon/renew.h"
+#include "cmd/daemon/report.h"
 #include "cmd/daemon/running.h"
 #include "cmd/daemon/tracing.h"
 #include "cmd/lifecycle/background.h"
@@ -268,7 +269,9 @@ static int serve_rpc(struct clogd *clogd, struct clog_error *err)
 	char address[OPTIONS_CLIENTS_SIZE];
 	const char *const listen = clogd->options.grpc;
 	const char *told = options_clients_address(&clogd->options, listen, cluster_address(clogd->cluster), address);
-	const struct rpc_options options = {accept_at(clogd, listen, told), cluster_service(clogd->cluster), fs_caveats};
+	const struct rpc_options options = {accept_at(clogd, listen, told), cluster_service(clogd->cluster), fs_caveats,
+	                                    report_write};
+	report_init(&clogd->options);
 	const int status = rpc_start(&clogd->rpc, &clogd->loop, &options, err);
 	const int local = status == 0 ? rpc_listen_locally(clogd->rpc, clogd->options.name, clogd->options.data) : 0;
 	if (local != 0)

@@ -127,8 +127,8 @@ static int explain_refusal(struct run *run, int rc, struct clog_error *err)
 	if (rc == -EPROTONOSUPPORT)
 		clog_error_set(err, rc,
 		               NOT_RUN ": locks need format level %u; upgrade all members, then run 'clog cluster "
-		                       "raise', which rules out a downgrade",
-		               SERVICE_LOCKS_LEVEL);
+		                       "raise', which rules out a downgrade%s",
+		               SERVICE_LOCKS_LEVEL, clog_same_server);
 	else if (rc == -EACCES)
 		clog_error_set(err, rc, NOT_RUN ": %s (locking a key needs the right 'produce' or 'consume')",
 		               run->denial.text);

@@ -4,6 +4,7 @@
 #include "base/parse/parse.h"
 #include "cmd/options/guess.h"
 #include "cmd/options/misread.h"
+#include "cmd/options/portable.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -273,6 +274,8 @@ int config_load(struct config *config, const char *path, struct clog_error *err)
 		               path, strerror(-status));
 	else
 		status = config_parse(config, path, text, size, err);
+	if (status == 0)
+		portable_locate(config, path);
 	free(text);
 	return status;
 }

@@ -8,6 +8,7 @@
 #include "cmd/tool/output.h"
 #include "cmd/tool/progress.h"
 #include "cmd/tool/remote.h"
+#include "cmd/tool/report.h"
 #include "service/readers/letters.h"
 
 #include <errno.h>
@@ -76,6 +77,13 @@ static const char *plural(uint64_t count)
 	return count == 1 ? "" : "s";
 }
 
+static bool has_other_readers(const struct remote *remote)
+{
+	struct service_reader reader;
+	return service_reader_next(remote->service, remote->log, "", &reader) &&
+	       service_reader_next(remote->service, remote->log, reader.name, &reader);
+}
+
 static int report(const struct remote *remote, const struct service_redrive *redrive, bool json, struct clog_error *err)
 {
 	struct json_out out = {0};
@@ -87,6 +95,8 @@ static int report(const struct remote *remote, const struct service_redrive *red
 	                                       redrive->sent, plural(redrive->sent), log.name);
 	if (status != CLOG_OK || output_flush(err) != CLOG_OK)
 		return CLOG_FAILED;
+	if (redrive->sent > 0 && has_other_readers(remote))
+		report_change("the other readers of the log '%s' get these records again, too", log.name);
 	if (redrive->foreign > 0)
 		fprintf(stderr, "clog: skipped %" PRIu64 " dead letter%s from other readers\n", redrive->foreign,
 		        plural(redrive->foreign));
@@ -105,8 +115,8 @@ static int report(const struct remote *remote, const struct service_redrive *red
 
 static int explain(struct remote *remote, const struct service_command *command, int status, struct clog_error *err)
 {
-	char text[SERVICE_REASON_SIZE], what[128] = "nothing was sent";
-	uint32_t source;
+	char what[128] = "nothing was sent";
+	struct clog_error cause;
 	const uint64_t sent = command->redrive->sent;
 	const bool unknown = service_unknown(status);
 	if (sent > 0 || unknown)
@@ -114,13 +124,11 @@ static int explain(struct remote *remote, const struct service_command *command,
 		         "stopped after sending %" PRIu64 "%s dead letter%s (it is safe to run this again)", sent,
 		         unknown ? " or more" : "", unknown ? "s" : plural(sent));
 	/* Only the server knows which member is too old. */
-	const char *const reason = status == -EPROTONOSUPPORT
-	                                   ? client_sentence(remote->clients[0])
-	                                   : service_log_reason(remote->service, command, status, text);
-	if (reason == NULL)
+	if (status == -EPROTONOSUPPORT)
+		cause = *client_cause(remote->clients[0]);
+	else if (!service_explain(remote->service, command, status, &cause))
 		return remote_fail(remote, status, what, err);
-	const bool unnamed = status == -ENOENT && service_redrive_source(remote->service, command, &source) == -ENOENT;
-	clog_error_set(err, status, "%s: %s%s", what, reason, unnamed ? "; pass --dead-letter LOG" : "");
+	clog_error_wrap(err, &cause, "%s: %s", what, cause.text);
 	return CLOG_FAILED;
 }
 

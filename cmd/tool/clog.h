@@ -2,7 +2,10 @@
 #ifndef CLOG_CMD_TOOL_CLOG_H
 #define CLOG_CMD_TOOL_CLOG_H
 
-struct clog_error;
+#include "base/error/advice.h"
+
+#include <errno.h>
+
 struct target;
 
 /* What a command ends with: main prints the sentence of err, if there is one, and exits. */
@@ -35,6 +38,7 @@ int clog_group(const struct target *target, int argc, char *argv[], struct clog_
 int clog_trim(const struct target *target, int argc, char *argv[], struct clog_error *err);
 int clog_retain(const struct target *target, int argc, char *argv[], struct clog_error *err);
 int clog_status(const struct target *target, int argc, char *argv[], struct clog_error *err);
+int clog_report(const struct target *target, int argc, char *argv[], struct clog_error *err);
 int clog_token(const struct target *target, int argc, char *argv[], struct clog_error *err);
 int clog_acl(const struct target *target, int argc, char *argv[], struct clog_error *err);
 int clog_backup(const struct target *target, int argc, char *argv[], struct clog_error *err);
@@ -50,8 +54,18 @@ void clog_warn_of_amounts(const char *text);
 
 /* The name of the command that runs, for hints at its help; "" before one does. */
 extern const char *clog_command;
-/* Says in err what is wrong with the words, and where help is unless it has advice. Gives CLOG_USAGE. */
-int clog_refuse(struct clog_error *err, const char *format, ...) __attribute__((format(printf, 2, 3)));
+/* Words to follow a command that a message suggests, which would else reach another cluster; or "". */
+extern const char *clog_same_server;
+/* Says in err what is wrong with the words. A hint at the command's help follows in the end. Gives CLOG_USAGE. */
+#define clog_refuse(err, ...) clog_refuse_as(err, REFUSAL_USAGE, __VA_ARGS__)
+/* The same with one of the names REFUSAL_USAGE_*, by which usage_explain adds the command's form. */
+#define clog_refuse_as(...) clog_usage(clog_error_as(__VA_ARGS__))
+/* The same without the hint, for a sentence that says how to correct them. */
+#define clog_correct(err, ...) clog_usage(clog_error_advised(err, -EINVAL, __VA_ARGS__))
+static inline int clog_usage(int error)
+{
+	return CLOG_USAGE;
+}
 /* Says in err that the command takes no further argument such as this one. Gives CLOG_USAGE. */
 int clog_refuse_extra(const char *word, struct clog_error *err);
 /* The same for a word that may have been meant as the log, where only --log can name one. */

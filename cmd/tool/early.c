@@ -8,22 +8,15 @@
 
 /* ---- Asking ---- */
 
-static void take(struct early_answer *answer, int status)
-{
-	answer->has_come = true;
-	if (status != 0)
-		clog_error_set(&answer->failure, status, "%s", client_sentence(answer->client));
-}
-
 static void on_command(struct service_command *command, void *arg)
 {
-	take(arg, command->status);
+	((struct early_answer *)arg)->has_come = true;
 }
 
 static void on_read(struct service_read *read, void *arg)
 {
 	struct early_answer *const answer = arg;
-	take(answer, read->status);
+	answer->has_come = true;
 	if (!answer->is_asked) /* the client is being closed */
 		service_read_end(read->service, read);
 }
@@ -64,7 +57,7 @@ void early_begin(struct remote *remote, const struct target *target)
 	const bool wanted[EARLY_COMMANDS] = {plan->end, plan->readers};
 	for (size_t i = 0; i < EARLY_COMMANDS; i++) {
 		struct early_answer *const answer = &early->command_answers[i];
-		answer->client = client;
+		early->commands[i].cause = &answer->failure;
 		answer->is_asked = wanted[i] && service_command(service, &early->commands[i], on_command, answer) == 0;
 	}
 	for (size_t i = 0; i < EARLY_READS; i++) {
@@ -73,7 +66,7 @@ void early_begin(struct remote *remote, const struct target *target)
 			continue;
 		early->reads[i] = *plan->reads[i];
 		early->reads[i].log = log;
-		answer->client = client;
+		early->reads[i].cause = &answer->failure;
 		answer->is_asked = service_read(service, &early->reads[i], on_read, answer) == SERVICE_PENDING;
 	}
 }
@@ -85,8 +78,7 @@ static bool await(struct remote *remote, const struct early_answer *answer)
 	if (!answer->is_asked)
 		return false;
 	remote_wait(remote, &answer->has_come);
-	if (answer->failure.code != 0)
-		client_recall(answer->client, answer->failure.text);
+	client_recall(remote->clients[0], &answer->failure);
 	return true;
 }
 

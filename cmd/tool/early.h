@@ -30,7 +30,6 @@ struct early_plan {
 struct early_answer {
 	bool is_asked;
 	bool has_come;
-	struct client *client;
 	struct clog_error failure; /* with the client's sentence at that time */
 };
 

@@ -18,7 +18,7 @@ int input_open(struct input *input, const char *path, struct clog_error *err)
 		input->file = open(path, O_RDONLY | O_CLOEXEC);
 	if (input->file >= 0)
 		return CLOG_OK;
-	clog_error_set(err, -errno, "%s: %s", path, strerror(errno));
+	clog_error_path(err, -errno, "%s", path);
 	return CLOG_FAILED;
 }
 
@@ -32,7 +32,7 @@ ssize_t input_read(struct input *input, void *data, size_t size, struct clog_err
 			struct pollfd more = {.fd = input->file, .events = POLLIN};
 			poll(&more, 1, -1);
 		} else if (errno != EINTR) {
-			clog_error_set(err, -errno, "%s: %s", input->name, strerror(errno));
+			clog_error_path(err, -errno, "%s", input->name);
 			return -1;
 		}
 	}

@@ -15,6 +15,7 @@
 #include <string.h>
 #include <sys/param.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 struct found {
 	struct local_address trusted;
@@ -29,7 +30,8 @@ static void find(struct found *found)
 	found->count = MIN(count, LOCAL_MEMBERS_MAX);
 }
 
-/* Whether a TCP table in /proc/net shows a trusted user's listener at TARGET_SERVERS. A line is: number, HOST:PORT,
+/* Whether a TCP table in /proc/net shows a trusted user's listener (NULL: any) at TARGET_SERVERS.
+ * A line is: number, HOST:PORT,
  * remote, state, three more fields, uid. Listeners come first. */
 static bool has_listener(const char *path, const struct local_address *trusted)
 {
@@ -44,7 +46,7 @@ static bool has_listener(const char *path, const struct local_address *trusted)
 		const bool everywhere = host[strspn(host, "0")] == '\0';
 		found = strtoul(port, NULL, 16) == TARGET_PORT &&
 		        (everywhere || strtoul(host, NULL, 16) == htonl(INADDR_LOOPBACK)) &&
-		        local_trusts(trusted, (uid_t)strtoul(uid, NULL, 10));
+		        (trusted == NULL || local_trusts(trusted, (uid_t)strtoul(uid, NULL, 10)));
 	}
 	if (table != NULL)
 		fclose(table);
@@ -100,6 +102,12 @@ static bool nearby_starting(void)
 		           is_starting(entry->d_name, &own_table, &found);
 	closedir(processes);
 	return starting;
+}
+
+bool nearby_port_is_open(void)
+{
+	return has_listener("/proc/net/tcp", NULL) || has_listener("/proc/net/tcp6", NULL) ||
+	       access("/proc/net/tcp", R_OK) != 0;
 }
 
 unsigned nearby_servers(char servers[NEARBY_SERVERS_SIZE])

@@ -2,6 +2,8 @@
 #ifndef CLOG_CMD_TOOL_NEARBY_H
 #define CLOG_CMD_TOOL_NEARBY_H
 
+#include <stdbool.h>
+
 struct clog_error;
 
 #define NEARBY_SERVERS_SIZE 1200u /* bytes of a list of LOCAL_MEMBERS_MAX local addresses */
@@ -12,5 +14,7 @@ struct clog_error;
 unsigned nearby_servers(char servers[NEARBY_SERVERS_SIZE]);
 /* Fills *err with the reason why no server was found on this machine. */
 void nearby_explain(struct clog_error *err);
+/* Whether something listens at TARGET_SERVERS, or that cannot be told. */
+bool nearby_port_is_open(void);
 
 #endif

@@ -75,9 +75,16 @@ static bool is_for_people(bool terminal)
 	return value != NULL && parse_switch(value, strlen(value), &on) ? on : terminal;
 }
 
+static bool assumes_people;
+
+void output_assume_people(void)
+{
+	assumes_people = true;
+}
+
 bool output_is_for_people(void)
 {
-	return is_for_people(is_terminal());
+	return assumes_people || is_for_people(is_terminal());
 }
 
 bool output_errors_are_for_people(void)

@@ -14,6 +14,8 @@ void output_ignore_sigpipe(void);
 /* Whether stdout may show what scripts do not expect, such as settings with units: it is a terminal, or CLOG_TERMINAL
  * says so. */
 bool output_is_for_people(void);
+/* Makes that true from here on, for a text that only people read. */
+void output_assume_people(void);
 /* The same for stderr. */
 bool output_errors_are_for_people(void);
 

@@ -44,13 +44,13 @@ static void explain(const struct reader *reader, int status)
 		               " have been compacted; use 'clog read --kept' to read the ones that remain",
 		               reader->offset, log.first_offset);
 	} else if (status == -ESTALE) {
-		clog_error_set(reader->err, status,
-		               "record %" PRIu64 " was trimmed: the log now starts at offset %" PRIu64, reader->offset,
-		               reader->remote->kept ? service_log_start(&log) : log.first_offset);
+		clog_error_as(reader->err, REFUSAL_TRIMMED,
+		              "record %" PRIu64 " was trimmed: the log now starts at offset %" PRIu64, reader->offset,
+		              reader->remote->kept ? service_log_start(&log) : log.first_offset);
 	} else if (status == -ENOENT) {
-		clog_error_set(reader->err, status,
-		               "record %" PRIu64 " does not exist yet: the next offset is %" PRIu64, reader->offset,
-		               log.next_offset);
+		clog_error_as(reader->err, REFUSAL_NO_RECORD_YET,
+		              "record %" PRIu64 " does not exist yet: the next offset is %" PRIu64, reader->offset,
+		              log.next_offset);
 	} else {
 		snprintf(what, sizeof what, "cannot read record %" PRIu64, reader->offset);
 		remote_fail(reader->remote, status, what, reader->err);

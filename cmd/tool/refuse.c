@@ -10,12 +10,12 @@
 
 #include <errno.h>
 #include <getopt.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
 const char *clog_command = "";
+const char *clog_same_server = "";
 
 void clog_say(struct clog_error *err)
 {
@@ -27,22 +27,6 @@ void clog_say(struct clog_error *err)
 	size_t used;
 	escaped[escape_text(err->text, strlen(err->text), true, escaped, &used)] = '\0';
 	fprintf(stderr, "clog: %s\n", isatty(STDERR_FILENO) ? escaped : err->text);
-}
-
-int clog_refuse(struct clog_error *err, const char *format, ...)
-{
-	char sentence[CLOG_ERROR_TEXT_SIZE];
-	va_list arguments;
-	va_start(arguments, format);
-	vsnprintf(sentence, sizeof sentence, format, arguments);
-	va_end(arguments);
-	/* One piece of advice is enough. */
-	if (strstr(sentence, "; ") != NULL || strstr(sentence, "(did you mean ") != NULL)
-		clog_error_set(err, -EINVAL, "%s", sentence);
-	else
-		clog_error_set(err, -EINVAL, "%s; see 'clog help%s%s'", sentence, clog_command[0] != '\0' ? " " : "",
-		               clog_command);
-	return CLOG_USAGE;
 }
 
 void clog_warn_of_amounts(const char *text)
@@ -66,22 +50,22 @@ int clog_refuse_option(int found, char *const argv[], struct clog_error *err)
 	else if (optopt > OPTION_NONE)
 		clog_refuse(err, "--%s does not take a value", syntax_name(optopt));
 	else if (suggest_instead(clog_command, word) != NULL)
-		clog_refuse(err, "unknown option '%s'; %s", word, suggest_instead(clog_command, word));
+		clog_correct(err, "unknown option '%s'; %s", word, suggest_instead(clog_command, word));
 	else if (suggest_option(clog_command, word, nearest))
-		clog_refuse(err, "unknown option '%s' (did you mean %s?)", word, nearest);
+		clog_correct(err, "unknown option '%s' (did you mean %s?)", word, nearest);
 	else
-		clog_refuse(err, "unknown option '%s'", word);
+		clog_refuse_as(err, REFUSAL_USAGE_OF_WORD, "unknown option '%s'", word);
 	return CLOG_USAGE;
 }
 
 int clog_refuse_extra(const char *word, struct clog_error *err)
 {
-	return clog_refuse(err, "unexpected argument '%s'", word);
+	return clog_refuse_as(err, REFUSAL_USAGE_OF_WORD, "unexpected argument '%s'", word);
 }
 
 int clog_refuse_log(const char *word, struct clog_error *err)
 {
 	if (service_log_name_flaw(word, strlen(word)) != NULL)
 		return clog_refuse_extra(word, err);
-	return clog_refuse(err, "unexpected argument '%s' (did you mean --log %s?)", word, word);
+	return clog_correct(err, "unexpected argument '%s' (did you mean --log %s?)", word, word);
 }

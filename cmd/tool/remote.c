@@ -36,14 +36,15 @@ static void say_waiting(const struct target *target, const char *cause)
 	clog_say(&notice);
 }
 
-static void take_ready(void *arg, int status, const char *sentence)
+static void take_ready(void *arg, int status, const struct clog_error *cause)
 {
 	struct remote *const remote = arg;
 	remote->awaited--;
 	if (status == 0 || remote->status != 0)
 		return;
 	remote->status = status;
-	clog_error_set(remote->err, status, "%s", sentence);
+	*remote->err = *cause;
+	remote->err->code = status;
 }
 
 static void take_closed(void *arg)
@@ -104,12 +105,12 @@ static int find_log(struct remote *remote, struct client *client, const char *na
 	const int status = remote_command(remote, &command);
 	*id = (uint32_t)command.id;
 	if (status == -ENOENT)
-		return clog_error_set(err, status,
-		                      "no such log '%s'; see 'clog log list', or create it with 'clog log create'",
-		                      name);
-	if (status != 0)
-		clog_error_set(err, status, "cannot look up the log '%s': %s: %s", name, remote_meaning(status),
-		               client_sentence(client));
+		return clog_error_as(err, REFUSAL_NO_SUCH_LOG, "no such log '%s'", name);
+	if (status != 0) {
+		char what[CLOG_ERROR_TEXT_SIZE];
+		snprintf(what, sizeof what, "cannot look up the log '%s'", name);
+		remote_fail(remote, status, what, err);
+	}
 	return status;
 }
 
@@ -186,6 +187,7 @@ static void explain_absence(const struct target *target, struct clog_error *err)
 	} else if (strchr(target->servers, ',') != NULL) {
 		*err = (struct clog_error){0};
 		clog_error_set(err, -ECONNREFUSED, "%s: every server refused the connection", target->servers);
+		err->refusal = REFUSAL_CONNECTION_REFUSED;
 	}
 }
 
@@ -258,15 +260,18 @@ static void take_answer(struct service_command *command, void *arg)
 
 int remote_command(struct remote *remote, struct service_command *command)
 {
+	struct clog_error cause = {0};
 	bool done = false;
 	if (early_command(remote, command))
 		return command->status;
 	uv_update_time(&remote->loop);
+	command->cause = &cause;
 	const int status = service_command(remote->service, command, take_answer, &done);
-	if (status != 0)
-		return status;
-	remote_wait(remote, &done);
-	return command->status;
+	if (status == 0)
+		remote_wait(remote, &done);
+	command->cause = NULL;
+	client_recall(remote->clients[0], &cause);
+	return status != 0 ? status : command->status;
 }
 
 struct service_log remote_log(const struct remote *remote)
@@ -390,6 +395,8 @@ void remote_ask(struct remote *remote, struct remote_question *question, enum se
 void remote_begin(struct remote *remote, struct remote_question *question)
 {
 	uv_update_time(&remote->loop);
+	question->cause.code = 0;
+	question->read.cause = &question->cause;
 	question->status = service_read(remote->service, &question->read, on_read, question);
 	question->done = question->status != SERVICE_PENDING;
 }
@@ -404,6 +411,7 @@ int remote_await(struct remote *remote, struct remote_question *question)
 	if (question->status < 0)
 		return question->status;
 	remote_wait(remote, &question->done);
+	client_recall(remote->clients[0], &question->cause);
 	return question->read.status;
 }
 

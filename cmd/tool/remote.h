@@ -58,6 +58,7 @@ int remote_command(struct remote *remote, struct service_command *command);
 /* A read, of which several may be under way. */
 struct remote_question {
 	struct service_read read;
+	struct clog_error cause;
 	int status; /* service_read's */
 	bool done;
 };

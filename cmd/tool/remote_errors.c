@@ -34,19 +34,23 @@ const char *remote_meaning(int status)
 	case -EIO:
 		return "the data on the server is corrupt (checksum mismatch)";
 	case -EDQUOT:
-		return "the log has reached its size cap; check its name, then raise the cap with 'clog retain LOG "
-		       "--cap SIZE'";
 	case -ENODATA:
-		return "the log is compacted, so every record needs a key";
 	case -ENOPROTOOPT:
 	case -ETOOMANYREFS:
 	case -EREMOTEIO:
 	case -EDOM:
 	case -ERANGE:
-		return service_error(status)->message;
+		return refusal_of(status)->sentence;
 	default:
 		return strerror(-status);
 	}
+}
+
+/* Whether a server's answer leaves something out: that the client has kept trying, or that it was denied. */
+static bool needs_meaning(const struct clog_error *cause)
+{
+	return cause->code == -EHOSTUNREACH || service_unknown(cause->code) || cause->code == -EAGAIN ||
+	       cause->code == -EKEYEXPIRED || cause->code == -EACCES;
 }
 
 int remote_fail(const struct remote *remote, int status, const char *what, struct clog_error *err)
@@ -57,43 +61,46 @@ int remote_fail(const struct remote *remote, int status, const char *what, struc
 		                 "%s: the log is not compacted; name a compacted log instead of '%s'%s, or create one "
 		                 "with 'clog log create NAME --compact'",
 		                 what, remote_log(remote).name, remote_log_name()[0] == '\0' ? " with --log" : "");
-	const bool says_all = status == -EIDRM || status == -EREMCHG || status == -EDQUOT || status == -EDOM ||
-	                      status == -ERANGE;
-	const char *const sentence = says_all ? "" : client_sentence(remote->clients[0]);
-	/* Only a server gives these, so the sentence is about this call, and is more exact than the meaning. */
-	const bool from_server = status == -EPROTONOSUPPORT || status == -ESHUTDOWN || status == -EIO ||
-	                         status == -EUCLEAN || status == -ENOSPC;
-	const char *const meaning = remote_meaning(status);
-	/* After its own message for a cap, the server may name a reader that is to blame. */
-	const char *const cause = status == -EDQUOT ? strstr(client_sentence(remote->clients[0]), "; ") : NULL;
-	if (sentence[0] == '\0')
-		clog_error_set(err, status, "%s: %s%s", what, meaning, cause != NULL ? cause : "");
-	else if (from_server || strcasestr(sentence, meaning) != NULL)
-		clog_error_set(err, status, "%s: %s", what, sentence);
+	const struct clog_error *const cause = client_cause(remote->clients[0]);
+	const bool is_answer = cause->code == status;
+	/* A client refuses these by itself too, and then its cause is about another call. */
+	const bool says_all = status == -EIDRM || status == -EREMCHG || status == -EDOM || status == -ERANGE ||
+	                      (status == -EDQUOT && !is_answer);
+	if (says_all || cause->text[0] == '\0')
+		clog_error_set(err, status, "%s: %s", what, remote_meaning(status));
+	else if (is_answer && !needs_meaning(cause))
+		clog_error_set(err, status, "%s: %s", what, cause->text);
 	else
-		clog_error_set(err, status, "%s: %s: %s", what, meaning, sentence);
+		clog_error_set(err, status, "%s: %s: %s", what, remote_meaning(status), cause->text);
+	err->refusal = says_all ? REFUSAL_NONE : cause->refusal;
+	if (status == -EDQUOT || (status == -EHOSTUNREACH && refusal_row(err->refusal)->advice == NULL))
+		err->refusal = refusal_of(status)->refusal;
+	else if (err->refusal == refusal_of(cause->code)->refusal && status != -EHOSTUNREACH)
+		err->refusal = REFUSAL_NONE; /* the advice for an errno's usual cause suits only some commands */
 	return CLOG_FAILED;
 }
 
 int remote_explain_as(struct remote *remote, const struct service_command *command, int status, const char *what,
                       struct clog_error *err)
 {
-	char text[SERVICE_REASON_SIZE];
+	struct clog_error cause;
 	if (status == -ENOTEMPTY)
 		return clog_fail(err, status,
 		                 "%s: the log is not empty; if you do mean '%s', add --force, which deletes its "
 		                 "records for good",
 		                 what, remote_log(remote).name);
 	/* Only the server knows which member is too old, and what is invalid. */
-	const char *const reason = status == -EPROTONOSUPPORT || status == -EINVAL
-	                                   ? client_sentence(remote->clients[0])
-	                                   : service_log_reason(remote->service, command, status, text);
-	if (reason == NULL)
+	if (status == -EPROTONOSUPPORT || status == -EINVAL)
+		cause = *client_cause(remote->clients[0]);
+	else if (!service_explain(remote->service, command, status, &cause))
 		return remote_fail(remote, status,
 		                   service_unknown(status) ? "the outcome is unknown (the change may still take effect)"
 		                                           : what,
 		                   err);
-	clog_error_set(err, status, "%s: %s", what, reason);
+	cause.code = status;
+	if (command->kind == SERVICE_TRIM && cause.refusal == REFUSAL_OFFSET_PAST_END) /* from an older server */
+		cause.refusal = REFUSAL_TRIM_PAST_END;
+	clog_error_wrap(err, &cause, "%s: %s", what, cause.text);
 	return CLOG_FAILED;
 }
 

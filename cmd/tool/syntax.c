@@ -2,6 +2,7 @@
 
 #include "base/parse/parse.h"
 #include "cmd/tool/clog.h"
+#include "cmd/tool/output.h"
 #include "cmd/tool/report.h"
 
 #include <stdbool.h>
@@ -30,6 +31,7 @@ static const int rows[] = {
 
 bool syntax_on;
 struct syntax_seen syntax_seen;
+static const char *values[OPTION_END]; /* that the options have had so far */
 
 static bool takes_amount(const char *argument)
 {
@@ -89,17 +91,36 @@ static int count_spare(enum syntax_command command, int argc, char *argv[])
 	return count - (command == COMMAND_LOG ? 2 : 1);
 }
 
+/* The last value of an option counts. A wrapper may rely on that, so scripts hear only of a reader or command that is lost. */
+static void warn_of_repeat(int option)
+{
+	struct clog_error warning;
+	const char *const before = values[option];
+	values[option] = optarg;
+	if (before == NULL || optarg == NULL || strcmp(before, optarg) == 0 || options[option].name[0] == '\0' ||
+	    option == OPTION_APPEND_HEADER || option == OPTION_CERT_HOST)
+		return;
+	clog_error_set(&warning, 0, "warning: only the last --%s counts, so '%.200s' is ignored", options[option].name,
+	               before);
+	if (option == OPTION_READ_READER || option == OPTION_READ_EXEC || output_errors_are_for_people())
+		clog_say(&warning);
+}
+
 int syntax_next(enum syntax_command command, int argc, char *argv[])
 {
 	static int spare;
 	int found;
-	if (optind == 0)
+	if (optind == 0) {
 		spare = count_spare(command, argc, argv);
+		memset(values, 0, sizeof values);
+	}
 	while ((found = scan(command, argc, argv, ":")) == OPTION_NONE)
 		report_quiet = true;
 	take_value(found, argc, argv, &spare);
-	if (found > OPTION_NONE)
+	if (found > OPTION_NONE) {
+		warn_of_repeat(found);
 		syntax_seen.given[found] = true;
+	}
 	syntax_seen.operands = argv + optind;
 	syntax_seen.count = found == -1 ? argc - optind : 0;
 	syntax_on = true;

@@ -103,7 +103,7 @@ int target_name_log(struct target *target, const char *name, struct clog_error *
 	if (name[0] == '\0')
 		return clog_refuse(err, "the log name is empty");
 	if (target->log_told && strcmp(target->log, name) != 0)
-		return clog_refuse(err, "conflicting log names '%s' and '%s'; specify only one", target->log, name);
+		return clog_correct(err, "conflicting log names '%s' and '%s'; specify only one", target->log, name);
 	target->log = name;
 	target->log_told = true;
 	return CLOG_OK;

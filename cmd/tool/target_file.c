@@ -3,6 +3,7 @@
 
 #include "base/channel/local.h"
 #include "base/error/error.h"
+#include "cmd/tool/nearby.h"
 
 #include <errno.h>
 #include <limits.h>
@@ -89,12 +90,12 @@ static int read_file(struct file *file, struct clog_error *err)
 	    (errno == ENOENT || errno == ENOTDIR || (errno == EACCES && access(file->path, F_OK) != 0)))
 		return 0;
 	if (stream == NULL)
-		return clog_error_set(err, -errno, "%s: %s", file->path, strerror(errno));
+		return clog_error_path(err, -errno, "%s", file->path);
 	const size_t size = fread(text, 1, sizeof text, stream);
 	const int error = ferror(stream) ? errno : size == sizeof text ? EFBIG : 0;
 	fclose(stream);
 	if (error != 0)
-		return clog_error_set(err, -error, "%s: %s", file->path, strerror(error));
+		return clog_error_path(err, -error, "%s", file->path);
 	if (!yaml_parser_initialize(&parser))
 		return clog_error_set(err, -ENOMEM, "out of memory");
 	yaml_parser_set_input_string(&parser, text, size);
@@ -114,6 +115,21 @@ static bool are_local(const char *servers)
 		if (local_parse(server, &address, NULL) == 0)
 			return false;
 	return true;
+}
+
+/* Takes the servers from the file in a folder that `clog cert client` has written, unless the default one is there. */
+static void take_from_folder(struct target *target)
+{
+	static struct file file;
+	char path[PATH_MAX];
+	snprintf(path, sizeof path, "%s/config.yaml", target->tls_folder);
+	file = (struct file){.path = path};
+	const int rc = nearby_port_is_open() ? 0 : read_file(&file, NULL); /* a bad file does no harm here */
+	file.path = NULL;
+	if (rc == 0 && file.values[SERVER][0] != '\0') {
+		target->servers = file.values[SERVER];
+		target->servers_told = true;
+	}
 }
 
 int target_complete(struct target *target, target_lookup_cb lookup, void *arg, struct clog_error *err)
@@ -144,5 +160,7 @@ int target_complete(struct target *target, target_lookup_cb lookup, void *arg, s
 	if (applies && target->token_file == NULL && file.values[TOKEN_FILE][0] != '\0')
 		target->token_file = file.values[TOKEN_FILE];
 	target->search = !target->servers_told && target->tls_folder == NULL && target->token_file == NULL;
+	if (!target->servers_told && target->tls_folder != NULL)
+		take_from_folder(target);
 	return 0;
 }

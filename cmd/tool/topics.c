@@ -53,17 +53,21 @@ static int ask_once(struct remote *remote, const struct service_topic_request *r
 static int explain(struct remote *remote, const struct service_topic_request *request, int status,
                    struct clog_error *err)
 {
-	const char *const sentence = client_sentence(remote->clients[0]);
-	if (service_unknown(status) || status == -EHOSTUNREACH || status == -EPROTO || sentence[0] == '\0')
+	const struct clog_error *const cause = client_cause(remote->clients[0]);
+	if (service_unknown(status) || status == -EHOSTUNREACH || status == -EPROTO || cause->text[0] == '\0')
 		return remote_fail(remote, status,
 		                   service_topic_changes(request)
 		                           ? "the change may be incomplete (it is safe to run the command again)"
 		                           : "the request failed",
 		                   err);
-	return clog_fail(err, status, "%s%s", sentence,
-	                 status == -ENOTEMPTY && !request->force
-	                         ? "; if you do mean this topic, add --force, which deletes its records for good"
-	                         : "");
+	*err = *cause;
+	err->code = status;
+	if (status == -ENOTEMPTY && !request->force)
+		clog_error_advise(err, status,
+		                  "if you do mean this topic, add --force, which deletes its records for good");
+	if (err->refusal == refusal_of(status)->refusal) /* the usual cause is not about a topic */
+		err->refusal = REFUSAL_NONE;
+	return CLOG_FAILED;
 }
 
 int topics_ask(struct remote *remote, const struct service_topic_request *request, json_t **answer,

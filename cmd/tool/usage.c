@@ -9,13 +9,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#define HELP "; see 'clog help"
 #define LIST_SIZE 256U
-
-static bool begins(const char *text, const char *start)
-{
-	return strncmp(text, start, strlen(start)) == 0;
-}
 
 /* Lists the verbs of a command, or with NULL the commands that have a verb that means `word`. */
 static const char *list_verbs(const char *command, const char *word, char list[LIST_SIZE])
@@ -44,15 +38,15 @@ int usage_refuse_command(const char *word, struct clog_error *err)
 	const char *const instead = suggest_instead("clog", word);
 	const bool is_near = suggest_command(word, nearest);
 	if (instead != NULL)
-		return clog_refuse(err, "unknown %s '%s'; %s", kind, word, instead);
+		return clog_correct(err, "unknown %s '%s'; %s", kind, word, instead);
 	if (!(is_near && suggest_means(word, nearest)) && list_verbs(NULL, word, list)[0] != '\0')
-		return clog_refuse(err, "unknown command '%s' (did you mean %s?)", word, list);
+		return clog_correct(err, "unknown command '%s' (did you mean %s?)", word, list);
 	if (is_near)
-		return clog_refuse(err, "unknown %s '%s' (did you mean '%s'?)", kind, word, nearest);
-	return clog_refuse(err, "unknown %s '%s'; %s", kind, word,
-	                   word[0] == '-'
-	                           ? "a command's options go after its name, and 'clog help options' lists the others"
-	                           : "'clog help' lists the commands");
+		return clog_correct(err, "unknown %s '%s' (did you mean '%s'?)", kind, word, nearest);
+	return clog_correct(err, "unknown %s '%s'; %s", kind, word,
+	                    word[0] == '-'
+	                            ? "a command's options go after its name, and 'clog help options' lists the others"
+	                            : "'clog help' lists the commands");
 }
 
 /* Tries every word as the verb, because the value of an option may come before it. */
@@ -72,9 +66,9 @@ static void refuse_verb(const char *command, int count, char *const words[], str
 	const char *const first = syntax_seen.count > 0 ? syntax_seen.operands[0] : count > 0 ? words[0] : NULL;
 	const char *const typed = suggest_verb(command, count, words, nearest);
 	if (first != NULL && suggest_instead(command, first) != NULL)
-		clog_refuse(err, "unknown command '%s %s'; %s", command, first, suggest_instead(command, first));
+		clog_correct(err, "unknown command '%s %s'; %s", command, first, suggest_instead(command, first));
 	else if (typed != NULL)
-		clog_refuse(err, "unknown command '%s %s' (did you mean '%s %s'?)", command, typed, command, nearest);
+		clog_correct(err, "unknown command '%s %s' (did you mean '%s %s'?)", command, typed, command, nearest);
 	else if (first != NULL && first[0] != '-')
 		clog_refuse(err, "unknown command '%s %s': expected one of %s", command, first,
 		            list_verbs(command, NULL, list));
@@ -111,18 +105,13 @@ static int check(const struct usage *usage, struct clog_error *cause)
 void usage_explain(const char *command, int count, char *const words[], struct clog_error *err)
 {
 	const struct usage *const usage = find(command, count, words);
-	const struct clog_error said = *err;
-	const char *const help = strstr(said.text, HELP);
 	struct clog_error cause;
 	if (usage == NULL)
 		refuse_verb(command, count, words, err);
-	if (usage == NULL || help == NULL)
-		return;
-	if (begins(said.text, "expected '") && check(usage, &cause) != 0)
-		clog_refuse(err, "%s; usage: clog %s%s", cause.text, usage->text, help);
-	else if ((begins(said.text, "usage: ") || begins(said.text, "expected ")) && check(usage, &cause) != 0)
-		clog_refuse(err, "%s; %s", cause.text, said.text);
-	else if (begins(said.text, "unexpected argument") || begins(said.text, "unknown option") ||
-	         begins(said.text, "missing ") || begins(said.text, "'clog "))
-		clog_refuse(err, "%.*s; usage: clog %s%s", (int)(help - said.text), said.text, usage->text, help);
+	else if (err->refusal == REFUSAL_USAGE_OF_VERBS && check(usage, &cause) != 0)
+		clog_error_wrap(err, err, "%s; usage: clog %s", cause.text, usage->text);
+	else if (err->refusal == REFUSAL_USAGE_SHOWN && check(usage, &cause) != 0)
+		clog_error_wrap(err, err, "%s; %s", cause.text, err->text);
+	else if (err->refusal == REFUSAL_USAGE_OF_WORD)
+		clog_error_wrap(err, err, "%s; usage: clog %s", err->text, usage->text);
 }

@@ -119,7 +119,7 @@ void buffered_open(struct fs *fs, fuse_req_t req, uint64_t node, struct fuse_fil
 /* ---- Writes ---- */
 
 /* The error for a write that waiting cannot help, or 0. */
-static int refusal_of(struct fs *fs, const struct write *write)
+static int obstacle_of(struct fs *fs, const struct write *write)
 {
 	struct service_log log;
 	const int rc = fs->draining ? -ESHUTDOWN : logs_of(fs, write->node, &log);
@@ -165,7 +165,7 @@ static void end_piece(struct buffered *file)
 int buffered_try(struct fs *fs, const struct write *write)
 {
 	struct buffered *const file = handle_of(fs, &write->file);
-	int rc = refusal_of(fs, write);
+	int rc = obstacle_of(fs, write);
 	if (rc != 0) {
 		submit_explain(fs, &file->handle, rc);
 		return rc;

@@ -2,10 +2,11 @@
  * a log or a reader created or removed. Programs see an errno of it, and the event log says why. */
 #include "fs/private.h"
 
-#include "base/error/error.h"
+#include "base/error/advice.h"
 #include "base/observe/observe.h"
 #include "fs/files/acl.h"
 #include "fs/files/admin_text.h"
+#include "fs/files/admin_warn.h"
 #include "fs/files/mapped.h"
 #include "fs/files/readers.h"
 #include "fs/files/stand_in.h"
@@ -37,47 +38,60 @@ struct admin_command {
 	char text[ADMIN_TEXT_SIZE];
 	struct service_command meant; /* of admin_try, whose `command` stands in for it */
 	struct handle *handle;        /* of a write */
+	bool had_keys;                /* as in struct admin_change */
 	admin_cb then;                /* likewise */
 	char list[]; /* acl: what was written; a new reader: its name */
 };
 
-static const char *reason_for(const struct admin_command *admin, int status, char text[static SERVICE_REASON_SIZE])
+/* The advice of reasons.h suits an errno's usual cause, and a file's invalid text. */
+static void note_cause(const struct admin_command *admin, const struct clog_error *cause)
 {
-	const struct service_command *command = &admin->command.command;
-	/* What is wrong with a list itself is found before it is given to the service. */
-	if (command->kind == SERVICE_SET && status == -EINVAL)
-		return "this access list would revoke your own 'admin' right; add a rule for yourself, or lock "
-		       "yourself out with 'clog acl set --force'";
-	const char *const reason = service_member_reason(command->kind, status);
-	if (status == -EINVAL && command->kind == SERVICE_TRIM)
-		return PAST_THE_END "All records below the offset are deleted for good";
-	if (status == -EINVAL && command->kind == SERVICE_MOVE_READER)
-		return PAST_THE_END "The reader skips all records below the offset";
-	struct service_log log;
-	if (status == -ENOTEMPTY && service_log(admin->caller.service, command->log, &log) == 0 &&
-	    service_log_spares_keys(&log))
-		return "the log is not empty; to delete its keys for good, run 'echo no > compact; cat next > first' "
-		       "in its folder";
-	if (status == -ENOTEMPTY)
-		return "the log is not empty; to delete its records for good, run 'cat next > first' in its folder";
-	return reason != NULL ? reason : service_log_reason(admin->caller.service, command, status, text);
+	const bool is_usual = clog_error_refusal(cause) == refusal_of(cause->code)->refusal && cause->code != -ENOENT &&
+	                      cause->code != -EACCES;
+	explain_note(admin->fs, admin->caller.principal.uid, admin->node, admin->file,
+	             is_usual && !cause->has_advice ? cause->code : 0, cause->text);
 }
 
-static void note_refusal(const struct admin_command *admin, int status, const char *reason)
+static void explain(const struct admin_command *admin, int status, struct clog_error *cause)
 {
-	explain_note(admin->fs, admin->caller.principal.uid, admin->node, admin->file, status == -ENOENT ? 0 : status,
-	             reason != NULL ? reason : submit_reason(status));
+	const struct service_command *command = &admin->command.command;
+	struct service_log log;
+	/* What is wrong with a list itself is found before it is given to the service. */
+	if (command->kind == SERVICE_SET && status == -EINVAL)
+		clog_error_advised(cause, status,
+		                   "this access list would revoke your own 'admin' right; add a rule for yourself, or "
+		                   "lock yourself out with 'clog acl set --force'");
+	else if (status == -EINVAL && command->kind == SERVICE_TRIM)
+		clog_error_advised(cause, status, PAST_THE_END "All records below the offset are deleted for good");
+	else if (status == -EINVAL && command->kind == SERVICE_MOVE_READER)
+		clog_error_advised(cause, status, PAST_THE_END "The reader skips all records below the offset");
+	else if (status == -ENOTEMPTY && service_log(admin->caller.service, command->log, &log) == 0 &&
+	         service_log_spares_keys(&log))
+		clog_error_advised(
+			cause, status,
+			"the log is not empty; to delete its keys for good, run 'echo no > compact; cat next > "
+			"first' in its folder");
+	else if (status == -ENOTEMPTY)
+		clog_error_advised(
+			cause, status,
+			"the log is not empty; to delete its records for good, run 'cat next > first' in its "
+			"folder");
+	else if (!service_explain(admin->caller.service, command, status, cause))
+		clog_error_set(cause, status, "%s", submit_reason(status));
 }
 
 static void answered(struct command *command, fuse_req_t req, int status)
 {
 	const struct admin_command *admin = (const struct admin_command *)command;
-	char sentence[SERVICE_REASON_SIZE];
-	const struct gate_file file = {admin->file, admin->text, reply_errno(status),
-	                               reason_for(admin, status, sentence)};
+	struct clog_error cause;
+	explain(admin, status, &cause);
+	const struct gate_file file = {admin->file, admin->text, reply_errno(status), cause.text};
 	gate_record(&admin->caller, &command->command, status, &file);
 	if (status != 0 && status != -EAGAIN) /* command.c has explained that */
-		note_refusal(admin, status, file.reason);
+		note_cause(admin, &cause);
+	if (status == 0 && admin->node != 0)
+		admin_warn(admin->fs, &(struct admin_change){&admin->caller, &command->command, admin->node,
+		                                             admin->text, admin->had_keys});
 	if (status == 0 && command->command.kind == SERVICE_SET && command->command.set.size > 0)
 		acl_note_set(admin->fs, req);
 	const bool creates = command->command.kind == SERVICE_CREATE_LOG;
@@ -109,13 +123,17 @@ static struct admin_command *admin_create(struct fs *fs, struct auth_principal p
 
 static int judge(struct admin_command *admin)
 {
+	struct clog_error cause;
+	struct service_log log;
+	admin->had_keys = service_log(admin->fs->service, admin->command.command.log, &log) == 0 &&
+	                  service_log_has_keys(&log);
 	const int rc = gate_judge(&admin->caller, &admin->command.command);
 	if (admin->command.command.kind == SERVICE_DELIVERY && (rc == -EINVAL || rc == -ENOENT))
 		observe_event(OBSERVE_WARNING, "admin_refused", OBSERVE_TEXT("file", admin->file),
 		              OBSERVE_TEXT("text", admin->text), OBSERVE_NUMBER("uid", admin->caller.principal.uid),
 		              OBSERVE_TEXT("reason", admin->caller.refusal));
-	if (rc != 0)
-		note_refusal(admin, rc, admin->caller.refusal);
+	if (gate_cause(&admin->caller, rc, &cause) != 0)
+		note_cause(admin, &cause);
 	return rc == -EAGAIN ? -EACCES : rc;
 }
 
@@ -198,7 +216,10 @@ static void refuse_text(const struct admin_command *admin, bool is_text, const c
 	observe_event_fields(OBSERVE_WARNING, "admin_refused", fields, is_text && flaw[0] != '\0' ? 5 : 4);
 	char plain[REFUSALS_LINE_SIZE];
 	(void)snprintf(plain, sizeof plain, "invalid value '%s': expected %s", admin->text, allowed);
-	note_refusal(admin, -EINVAL, !is_text ? NOT_A_TEXT : flaw[0] != '\0' ? flaw : plain);
+	explain_note(admin->fs, user, admin->node, admin->file, -EINVAL,
+	             !is_text          ? NOT_A_TEXT
+	             : flaw[0] != '\0' ? flaw
+	                               : plain);
 }
 
 /* Makes the command of a text. *made stays NULL after an error, and for a comment. */

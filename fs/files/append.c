@@ -8,6 +8,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#define PIECE_SIZE_MIN (64U << 10)
+
 static int load(struct handle *handle, const char *bytes, size_t size)
 {
 	(void)bytes, (void)size;
@@ -79,6 +81,17 @@ static void answered(struct submit *submit, fuse_req_t req, int status)
 	reply_written(req, request->size);
 }
 
+/* Programs copy in pieces whose size is a power of two, which a record's rarely is. The handle's value says that the
+ * last write was such a piece. */
+static void warn_of_pieces(struct handle *handle, size_t size)
+{
+	if (handle->kept->value != 0)
+		explain_warn(handle->fs, handle->opener.uid, handle->kept->node, NULL,
+		             "a program seems to write one text in pieces, and each has become a record; to append a "
+		             "file as one record use 'clog append FILE', and for a record a line write to 'lines'");
+	handle->kept->value = size >= PIECE_SIZE_MIN && (size & (size - 1)) == 0;
+}
+
 int append_write(struct fs *fs, const struct write *write)
 {
 	/* The kernel cuts what is larger than a piece; its first part is then larger than a record may be, and with
@@ -92,6 +105,8 @@ int append_write(struct fs *fs, const struct write *write)
 	request->size = (uint32_t)write->size;
 	request->submit = (struct submit){
 		.handle = handle_of(fs, &write->file), .expected = SERVICE_ANYWHERE, .answered = answered};
+	if (node_kind(write->node) == NODE_APPEND)
+		warn_of_pieces(request->submit.handle, write->size);
 	if (node_kind(write->node) == NODE_DUE_FILE)
 		request->submit.attributes = due_attributes(request->submit.handle, attributes);
 	int rc = submit_start(&request->submit, fs, write->req, write->data, &request->size, 1);

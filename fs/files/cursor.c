@@ -1,9 +1,12 @@
 #include "fs/files/cursor.h"
 
+#include "base/parse/parse.h"
 #include "fs/files/readers.h"
 #include "service/cursor.h"
+#include "service/readers/early.h"
 
 #include <errno.h>
+#include <inttypes.h>
 #include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
@@ -323,6 +326,30 @@ static uint32_t gather(const struct cursor *cursor, struct keep_reader *place, u
 	return used;
 }
 
+/* Warns of an answer that finishes a queue's jobs, or that ends with a whole record of text without a newline. Each
+ * check is made once for a file. */
+static void warn_of_answer(struct cursor *cursor, const char *out, uint32_t size, bool ends_record)
+{
+	const struct handle *const handle = cursor->handle;
+	struct service_reader reader;
+	if (!cursor->has_answered && readers_of(handle->fs, handle->kept->node, &reader) == 0 &&
+	    service_early_finishes_jobs(&reader))
+		explain_warn(handle->fs, handle->opener.uid, handle->kept->node, NULL,
+		             "reading this file marks the queue's jobs as done, from offset %" PRIu64
+		             " on. To undo that, write this number to 'offset'; to look at jobs read the log's "
+		             "'stream', and to run them 'take'",
+		             handle->kept->reader.handled);
+	cursor->has_answered = true;
+	if (cursor->has_unended || !ends_record || out[size - 1] == '\n')
+		return;
+	cursor->has_unended = true;
+	if (memchr(out, '\0', size) == NULL && parse_is_utf8(out, size))
+		explain_warn(
+			handle->fs, handle->opener.uid, handle->kept->node, NULL,
+			"a record does not end with a newline, so a program that reads lines joins it to the next one; "
+			"add the newline when you append, or read 'take'");
+}
+
 bool cursor_answer(struct cursor *cursor, struct wait *wait, uint64_t request, uint32_t size)
 {
 	if (cursor->hold.status != 0) {
@@ -361,6 +388,7 @@ bool cursor_answer(struct cursor *cursor, struct wait *wait, uint64_t request, u
 		cursor->several_lines = memchr(out, '\n', used - 1) != NULL;
 		report_busy(cursor, true);
 		readers_warn_if_early(cursor->handle, &cursor->hold);
+		warn_of_answer(cursor, out, used, after.taken == 0);
 		if (!reply_data(wait_take(wait), out, used))
 			retract(cursor, request);
 	}

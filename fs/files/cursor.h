@@ -26,6 +26,8 @@ struct cursor {
 	uint32_t range_size, range_position;
 	uint32_t range_before; /* range_position before the last answer */
 	bool several_lines;    /* the last answer had more than one line */
+	bool has_answered;     /* this process has given the file an answer, */
+	bool has_unended;      /* and one that ended with a record without a newline */
 	struct {
 		uint64_t grant, position, offset;
 	} piped; /* a past position, not acknowledged yet because its records may still be in a pipe */

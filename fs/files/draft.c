@@ -370,6 +370,11 @@ static void write_list(struct fs *fs, const struct write *write, int status)
 	const int rc = status != 0 ? status : add_to_list(draft, write);
 	draft->handle.kept->dirty = rc == 0;
 	draft->spoiled = draft->spoiled || rc != 0;
+	if (rc == 0 && draft->is_applied && write->position != 0)
+		explain_warn(
+			fs, draft->handle.opener.uid, write->node, NULL,
+			"a part of the list was applied before its writer had finished, as after a redirection inside "
+			"{ ...; } > acl; write the list to another file first, and copy that with cp");
 	if (rc != 0)
 		reply_error(write->req, rc);
 	else if (draft->text.size > write->size)

@@ -438,6 +438,11 @@ static void open_part(struct fs *fs, fuse_req_t req, const struct settle *settle
 	struct stat attr;
 	if (!parts_begin(&query, fs, req, settle) || !describe(&query, settle->node, &attr))
 		return;
+	if (!query.log.whole_parts && (query.log.retain_bytes != 0 || query.log.retain_ns != 0))
+		explain_warn(
+			fs, fuse_req_ctx(req)->uid, settle->node, NULL,
+			"the log's retention can cut a part, which makes a shipper repeat or skip records; write yes "
+			"to the log's 'whole_parts'");
 	file.keep_cache = is_finished(&query, settle->node, &attr);
 	mapped_open(fs, req, settle->node);
 	mapped_note_size(fs, settle->node, file.keep_cache ? (uint64_t)attr.st_size : 0);

@@ -35,12 +35,13 @@ static void answered(struct command *command, fuse_req_t req, int status)
 {
 	struct skipping *skipping = ((struct skip_step *)command)->skipping;
 	struct fs *fs = command->wait.fs;
-	char path[FS_PATH_SIZE], text[24] = "all", reason[SERVICE_REASON_SIZE];
+	char path[FS_PATH_SIZE], text[24] = "all";
+	struct clog_error cause;
 	logs_path(fs, skipping->node, path);
 	if (command->command.offset != SERVICE_WAKE_ALL)
 		snprintf(text, sizeof text, "%" PRIu64, command->command.offset);
-	const struct gate_file file = {path, text, reply_errno(status),
-	                               service_log_reason(fs->service, &command->command, status, reason)};
+	const bool is_known = service_explain(fs->service, &command->command, status, &cause);
+	const struct gate_file file = {path, text, reply_errno(status), is_known ? cause.text : NULL};
 	gate_record(&skipping->caller, &command->command, status, &file);
 	if (status != 0 && status != -EAGAIN) /* command.c has explained that */
 		explain_note(fs, skipping->caller.principal.uid, skipping->node, path, status, file.reason);
@@ -68,11 +69,11 @@ static void skip_next(struct fs *fs, fuse_req_t req, struct skipping *skipping)
 	const int rc = gate_judge(&skipping->caller, &command);
 	struct skip_step *step = rc == 0 ? malloc(sizeof *step) : NULL;
 	if (step == NULL) {
-		reply_refusal(req,
-		              rc == 0         ? -ENOMEM
-		              : rc == -EAGAIN ? -EACCES
-		                              : rc,
-		              rc != 0 ? skipping->caller.refusal : NULL);
+		reply_refusal_of(req, NULL,
+		                 rc == 0         ? -ENOMEM
+		                 : rc == -EAGAIN ? -EACCES
+		                                 : rc,
+		                 rc != 0 ? skipping->caller.refusal : NULL);
 		free(skipping);
 		return;
 	}

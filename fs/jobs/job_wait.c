@@ -160,6 +160,10 @@ static int answer(struct job_wait *wait)
 	return 0;
 }
 
+#define AHEAD                                                                                                          \
+	"write 'ok 1' after each line: a plain 'ok' also acknowledges lines that the program has buffered but not "    \
+	"processed, so a crash could skip them"
+
 /* Records how far `ok` has reached. A bare `ok` for no record after one for many reveals read-ahead, so warn then. */
 static void note_ok(const struct job_wait *wait)
 {
@@ -172,10 +176,8 @@ static void note_ok(const struct job_wait *wait)
 		kept->flags |= JOB_WARNED;
 		job_path(wait->job, path);
 		observe_event(OBSERVE_WARNING, "acknowledged_ahead", OBSERVE_TEXT("file", path),
-		              OBSERVE_NUMBER("pid", handle->kept->pid),
-		              OBSERVE_TEXT("advice",
-		                           "write 'ok 1' after each line: a plain 'ok' also acknowledges lines that "
-		                           "the program has buffered but not processed, so a crash could skip them"));
+		              OBSERVE_NUMBER("pid", handle->kept->pid), OBSERVE_TEXT("advice", AHEAD));
+		explain_warn(handle->fs, handle->opener.uid, handle->kept->node, NULL, AHEAD);
 	}
 	handle->kept->counted = MAX(handle->kept->counted, wait->position);
 }

@@ -15,18 +15,20 @@
 void calls_report(struct fs *fs, uint32_t log, struct service_bytes key, uid_t uid, int error, const char *reason)
 {
 	struct service_log known;
+	struct clog_error cause;
 	char name[SERVICE_KEY_NAME_MAX + 1], limit[POOL_REASON_SIZE];
+	const bool is_own = reason != NULL;
 	service_key_name_print(key, name); /* truncated if it is too long */
 	reason = reason != NULL ? reason : pools_reason(fs, access_without_groups(uid), error, limit);
-	reason = reason != NULL ? reason : service_key_reason(error);
-	reason = reason != NULL ? reason : submit_reason(error);
+	if (reason == NULL)
+		reason = service_explain_key(error, &cause) ? cause.text : submit_reason(error);
 	const char *const folder = service_log(fs->service, log, &known) == 0 ? known.name : "?";
 	observe_event(OBSERVE_WARNING, "key_failed", OBSERVE_TEXT("log", folder), OBSERVE_TEXT("key", name),
 	              OBSERVE_NUMBER("uid", uid), OBSERVE_TEXT("error", strerror(reply_errno(error))),
 	              OBSERVE_TEXT("reason", reason));
 	char path[FS_PATH_SIZE];
 	snprintf(path, sizeof path, "%s/keys/%s", folder, name);
-	explain_note(fs, uid, node_in(log, NODE_KEYS, 0), path, error, reason);
+	explain_note(fs, uid, node_in(log, NODE_KEYS, 0), path, error == -EMEDIUMTYPE && is_own ? 0 : error, reason);
 }
 
 /* ---- Reads ---- */

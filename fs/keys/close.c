@@ -5,6 +5,8 @@
  * the last one makes a dry run of the commit, and fails if the cluster would refuse it now. late.h keeps the order. */
 #include "fs/keys/private.h"
 
+#include "fs/keys/mistakes.h"
+
 #include <assert.h>
 #include <errno.h>
 #include <sys/param.h>
@@ -89,6 +91,7 @@ static void committed(struct fs *fs, fuse_req_t req, struct key_change *change, 
 		reply_error(req, status);
 		return;
 	}
+	mistakes_of_commit(fs, file, change);
 	if (file->way == KEY_APPENDS && !file->blind && change->change.source != file->stamp.version)
 		file->handle.kept->key.is_outdated = true;
 	file->stamp.version = change->change.offset;
@@ -234,6 +237,7 @@ static void go_on(struct fs *fs, fuse_req_t req, const struct fuse_file_info *in
 		reply_error(req, 0);
 		close_commit(fs, NULL, file, true);
 	} else {
+		file->was_closed_early = end == DRAFT_CLOSED && !is_only_here(file);
 		close_commit(fs, req, file, false);
 	}
 }

@@ -13,6 +13,7 @@
 #include "fs/keys/private.h"
 
 #include "base/clock/clock.h"
+#include "fs/keys/mistakes.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -219,6 +220,8 @@ static void created(struct fs *fs, fuse_req_t req, struct key_query *query, int 
 		calls_report(fs, log, keys_key(&query->name), fuse_req_ctx(req)->uid, rc,
 		             "conditional writes (KEY@VERSION) require a compacted log; if the @ is part of the key, "
 		             "write it as %40");
+	if (rc == 0 && status == -EMEDIUMTYPE && (flags & O_EXCL) && kind == TEMPORARY_NO && is_noclobber(req, query))
+		mistakes_of_noclobber(fs, fuse_req_ctx(req)->uid, log, &query->name);
 	if (rc == 0 && exclusive && opening.blind && is_noclobber(req, query))
 		rc = -EACCES;
 	if (rc == -EACCES)

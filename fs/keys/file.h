@@ -74,6 +74,7 @@ struct key_file {
 	TAILQ_ENTRY(key_file) in_overdue; /* among the closed files whose commit awaits a retry */
 	struct timer retry;               /* for that retry of a refused commit */
 	bool was_overdue;
+	bool was_closed_early; /* a close has committed its value, and yet it is still open */
 };
 
 static inline bool key_file_writes(const struct key_file *file)

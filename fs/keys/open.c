@@ -115,7 +115,7 @@ static void refuse(struct fs *fs, fuse_req_t req, struct key_node *node, int err
 		visits_retry(fs, req);
 	else
 		visits_end(fs, req, node);
-	reply_refusal(req, error, cause);
+	reply_refusal_of(req, NULL, error, cause);
 }
 
 static void enter(struct fs *fs, fuse_req_t req, const struct opening *opening)

@@ -2,6 +2,7 @@
 #include "fs/keys/private.h"
 
 #include "base/clock/clock.h"
+#include "fs/keys/mistakes.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -22,6 +23,7 @@ void write_key(struct fs *fs, const struct write *write)
 		(key_file_has_failed(file) ? reply_quietly : reply_error)(write->req, rc);
 		return;
 	}
+	mistakes_of_write(fs, file, position);
 	if (write->size > 0)
 		memcpy((char *)content->data + position, write->data, write->size);
 	writers_wrote(&file->writers, &file->handle.starters, keys_pid(write->req), write->file.lock_owner);

@@ -216,6 +216,10 @@ void locks_flock(fuse_req_t req, fuse_ino_t node, struct fuse_file_info *file, i
 		reply_error(req, 0);
 		return;
 	}
+	if (node_kind(node) != NODE_BUFFERED) /* which is for loggers, and some of those lock out of habit */
+		explain_warn(fs, fuse_req_ctx(req)->uid, node, NULL,
+		             "flock on this file excludes nobody on other mounts, and on 'append' nobody at all; for a "
+		             "lock in the whole cluster, lock a file in keys/");
 	const struct lock_plan plan = {.node = node,
 	                               .owner = file->lock_owner,
 	                               .user = {.kind = AUTH_USER, .uid = fuse_req_ctx(req)->uid},

@@ -1,5 +1,6 @@
 #include "fs/mount/folder.h"
 
+#include "base/error/advice.h"
 #include "base/error/error.h"
 #include "base/observe/observe.h"
 #include "fs/mount/mounts.h"
@@ -61,8 +62,8 @@ static int clear(const char *path, struct clog_error *err)
 			                      path, strerror(-rc));
 		observe_event(OBSERVE_WARNING, "stale_mount_removed", OBSERVE_TEXT("folder", path));
 	}
-	return clog_error_set(err, -EBUSY, "%s: too many stale mounts (more than %d); unmount them first", path,
-	                      DEAD_MOUNTS_MAX);
+	return clog_error_advised(err, -EBUSY, "%s: too many stale mounts (more than %d); unmount them first", path,
+	                          DEAD_MOUNTS_MAX);
 }
 
 /* Adds a name to a sentence, in quotes; what would disturb a terminal becomes a question mark. */
@@ -108,13 +109,14 @@ static int check_empty(const char *path, DIR *directory, struct clog_error *err)
 	const int folder = dirfd(directory);
 	if (count > 0 && faccessat(folder, "append", F_OK, AT_SYMLINK_NOFOLLOW) == 0 &&
 	    !placeholder_is(folder, "append"))
-		return clog_error_set(
+		return clog_error_advised(
 			err, -ENOTEMPTY,
 			"%s: the mount point is not empty: data written to 'append' before mounting is not in the log; "
 			"move that file away and append it after mounting (the folder contains %s)",
 			path, names);
 	if (count > 0)
-		return clog_error_set(err, -ENOTEMPTY, "%s: the mount point is not empty: it contains %s", path, names);
+		return clog_error_as(err, REFUSAL_FOLDER_NOT_EMPTY, "%s: the mount point is not empty: it contains %s",
+		                     path, names);
 	return 0;
 }
 

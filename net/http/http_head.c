@@ -58,15 +58,15 @@ static bool take_length(struct http_request *request, const struct http_lines *l
 		http_answer_error(request, -EINVAL,
 		                  "Transfer-Encoding requires HTTP/1.1 and cannot be combined with Content-Length");
 	else if (encoding_rc == -EINVAL || (encoding_rc == 0 && strcasecmp(encoding, "chunked") != 0))
-		http_answer_refusal(request, 501, NULL, -EINVAL,
-		                    "unsupported Transfer-Encoding: only 'chunked' is supported");
+		HTTP_ERROR(request, -EINVAL, REFUSAL_UNSUPPORTED,
+		           "unsupported Transfer-Encoding: only 'chunked' is supported");
 	else if (rc == -EINVAL || (rc == 0 && http_number(length, &size) != 0))
 		http_answer_error(request, -EINVAL, "invalid Content-Length header: expected a single number");
 	else if (rc == -ENOENT && encoding_rc == -ENOENT && needs_body(request, lines))
-		http_answer_advice(request, 411, NULL, -EINVAL,
-		                   "this request needs a body, but has no Content-Length header",
-		                   "send the body with its length, as curl --data-binary does, or with "
-		                   "Transfer-Encoding: chunked");
+		HTTP_ERROR(request, -EINVAL, .status = 411,
+		           .sentence = "this request needs a body, but has no Content-Length header",
+		           .advice = "send the body with its length, as curl --data-binary does, or with "
+		                     "Transfer-Encoding: chunked");
 	else
 		request->lost = false;
 	request->in_chunks = encoding_rc == 0;
@@ -242,7 +242,7 @@ static void refuse(struct http_request *request, const char *path, int rc, const
 		advice = http_hint_path(request->method, path, hint);
 	else if (rc == -EACCES)
 		advice = "use the member's address, or a host name listed in clogd's --http-name";
-	http_answer_advice(request, http_status_of(rc)->http, NULL, rc, sentence, advice);
+	HTTP_ERROR(request, rc, rc == -ENOENT ? REFUSAL_NO_SUCH_ROUTE : REFUSAL_NONE, sentence, advice);
 }
 
 void http_head_take(struct http_request *request, struct http_lines *lines)

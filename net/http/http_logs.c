@@ -29,8 +29,7 @@ static void refuse(struct http_request *request, int status)
 	if (http_target_appends(&request->target, request->method))
 		observe_refused_appends(status == -ENOENT ? -EIDRM : status, 1);
 	if (status == -ENOENT)
-		http_answer_advice(request, 404, NULL, status, sentence,
-		                   "list the logs with GET /v1/logs, or create one with PUT /v1/logs/NAME");
+		http_answer_refusal(request, REFUSAL_NO_SUCH_LOG, sentence);
 	else if (status == -EIDRM && request->target.has_id)
 		http_answer_error(request, status,
 		                  "the log was removed, or never had this id; 'id' identifies the log, not a record");

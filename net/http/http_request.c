@@ -108,12 +108,12 @@ bool http_allow_verdict(struct http_request *request, int status)
 	if (status == -EKEYREJECTED && caller->token_flaw != NULL) {
 		snprintf(challenge, sizeof challenge, "WWW-Authenticate: Bearer realm=\"clog\", error=\"%s\"\r\n",
 		         caller->token_flaw);
-		http_answer_refusal(request, 401, challenge, status, caller->refusal);
+		HTTP_ERROR(request, status, caller->refusal_name, caller->refusal, .headers = challenge);
 	} else if (status == -EKEYREJECTED && !caller->has_token && request->connection != NULL &&
 	           request->connection->client.outsider != NULL) {
 		http_answer_error(request, status, request->connection->client.outsider);
 	} else {
-		http_answer_error(request, status, caller->refusal);
+		HTTP_ERROR(request, status, caller->refusal_name, caller->refusal);
 	}
 	return false;
 }
@@ -187,7 +187,7 @@ static void refuse_size(struct http_request *request, int rc)
 	if (http_target_appends(&request->target, request->method))
 		http_answer_error(request, rc, sentence);
 	else
-		http_answer_advice(request, 413, NULL, rc, sentence, "send a smaller body");
+		HTTP_ERROR(request, rc, .sentence = sentence, .advice = "send a smaller body");
 }
 
 /* Makes room for the body that was announced; for one in chunks as it comes. */
@@ -198,17 +198,19 @@ static void prepare(struct http_request *request)
 	const bool appends = http_target_appends(&request->target, request->method) ||
 	                     request->target.route->body == HTTP_BODY_VALUE;
 	if (appends && request->encoding == HTTP_OTHER_ENCODING && !request->whole) {
-		http_answer_refusal(request, 415, "Accept-Encoding: gzip, identity\r\n", -EINVAL,
-		                    "unsupported Content-Encoding: use gzip, or send the body uncompressed");
+		HTTP_ERROR(request, -EINVAL,
+		           .sentence = "unsupported Content-Encoding: use gzip, or send the body uncompressed",
+		           .status = 415, .headers = "Accept-Encoding: gzip, identity\r\n");
 		return;
 	}
 	if (!appends && request->encoding != HTTP_IDENTITY && !request->whole) {
-		http_answer_refusal(request, 415, "Accept-Encoding: identity\r\n", -EINVAL,
-		                    "this request does not support Content-Encoding; send the body uncompressed");
+		HTTP_ERROR(request, -EINVAL,
+		           .sentence = "this request does not support Content-Encoding; send the body uncompressed",
+		           .status = 415, .headers = "Accept-Encoding: identity\r\n");
 		return;
 	}
 	if (request->body_max == 0) {
-		http_answer_refusal(request, 415, NULL, -EINVAL, http_body_types(request));
+		HTTP_ERROR(request, -EINVAL, .sentence = http_body_types(request), .status = 415);
 		return;
 	}
 	const int rc = request->announced <= request->body_max ? make_room(request, request->announced) : -EMSGSIZE;
@@ -226,7 +228,8 @@ static void tell_methods(struct http_request *request)
 	if (request->method == HTTP_OPTIONS)
 		http_answer(request, 204, NULL, headers, NULL, 0);
 	else
-		http_answer_advice(request, 405, headers, -EPERM, sentence, http_hint_method(&request->target, hint));
+		HTTP_ERROR(request, .refusal = REFUSAL_WRONG_METHOD, .sentence = sentence,
+		           .advice = http_hint_method(&request->target, hint), .headers = headers);
 }
 
 void http_request_begin(struct http_request *request, const struct http_lines *lines)

@@ -35,11 +35,6 @@
 #define HTTP_LOG SERVICE_DEFAULT_LOG_NAME
 /* The name and id of the last event in a removed log's tail. */
 #define HTTP_REMOVED "removed"
-/* For a trim that a compacted log refuses. */
-#define HTTP_TRIM_ADVICE                                                                                               \
-	"to compact the log, POST to /v1/logs/NAME/compaction; to let trims and retention delete current values too, " \
-	"PUT true to "                                                                                                 \
-	"/v1/logs/NAME/expire_keys"
 
 #define HTTP_CONNECTIONS_MAX 4096        /* at a time; others wait, */
 #define HTTP_QUEUED_MAX 1024             /* and so many of those are accepted to learn their principal */

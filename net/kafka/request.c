@@ -314,15 +314,13 @@ int request_command(struct request *request, request_cb then)
 const char *request_reason(struct request *request)
 {
 	const int status = request->command.status;
-	char text[SERVICE_REASON_SIZE];
+	struct clog_error cause;
 	if (status == 0)
 		return NULL;
-	const char *reason = request->denied
-	                             ? request->connection->caller.refusal
-	                             : service_log_reason(request->kafka->service, &request->command, status, text);
-	if (reason == NULL)
-		reason = service_error(status)->message;
-	return request_copy(request, reason != NULL ? reason : strerror(-status));
+	if (request->denied)
+		return request_copy(request, request->connection->caller.refusal);
+	service_explain(request->kafka->service, &request->command, status, &cause);
+	return request_copy(request, cause.text);
 }
 
 void request_check_token(struct request *request)

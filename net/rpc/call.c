@@ -117,7 +117,7 @@ void call_closed(struct call *call)
 			NGHTTP2_NV_FLAG_NO_COPY_NAME | NGHTTP2_NV_FLAG_NO_COPY_VALUE                                   \
 	}
 #define UNCONFIRMED LITERAL("clog-unconfirmed", "true")
-#define FIELDS_MAX 10
+#define FIELDS_MAX 11
 
 void call_submit_status(struct call *call)
 {
@@ -141,6 +141,8 @@ void call_submit_status(struct call *call)
 		fields[count++] = (nghttp2_nv)NV("grpc-message", message);
 	if (call->outcome != NULL)
 		fields[count++] = (nghttp2_nv)NV("clog-outcome", call->outcome);
+	if (call->refusal != REFUSAL_NONE)
+		fields[count++] = (nghttp2_nv)NV("clog-refusal", refusal_row(call->refusal)->name);
 	if (call->error != 0)
 		fields[count++] = (nghttp2_nv)NV("clog-errno", strerrorname_np(-call->error));
 	/* clog's client takes the last errno that it knows. Before 0.4.0 it does not know EDQUOT, and would take
@@ -232,38 +234,17 @@ void call_reply(struct call *call, const ProtobufCMessage *message)
 		call_reply_end(call, protobuf_c_message_pack(message, data));
 }
 
-void call_finish(struct call *call, enum status status, const char *message)
+void call_finish(struct call *call, enum status status, enum refusal refusal, const char *message)
 {
 	if (call->done)
 		return;
 	call->status = status;
-	if (message != NULL) /* without memory the status has to do */
-		call->message = strndup(message, RPC_MESSAGE_SIZE - 1);
+	call->refusal = refusal;
+	if (status != STATUS_OK) /* without memory the status has to do */
+		call->message = strndup(message != NULL ? message : refusal_row(refusal)->sentence,
+		                        RPC_MESSAGE_SIZE - 1);
 	stop(call);
 	push(call);
-}
-
-void call_refuse(struct call *call, int error, const char *message)
-{
-	if (call->done)
-		return;
-	char reason[POOL_REASON_SIZE], cause[SERVICE_HEALTH_SIZE];
-	if (message == NULL)
-		message = gate_limit(&call->caller, error, reason);
-	if (message == NULL)
-		message = gate_space_refusal(&call->caller, error, call->log.id, cause);
-	call->error = error;
-	call_finish(call, status_of(error), message != NULL ? message : status_sentence(error));
-}
-
-void call_fail(struct call *call, int error)
-{
-	call_refuse(call, error, NULL);
-}
-
-void call_shut_down(struct call *call)
-{
-	call_fail(call, -ESHUTDOWN);
 }
 
 /* ---- Beginning ---- */
@@ -313,14 +294,15 @@ void call_begin(struct call *call)
 	char message[RPC_MESSAGE_SIZE];
 	if (request->size > REQUEST_HEADERS_SIZE_MAX) {
 		_Static_assert(REQUEST_HEADERS_SIZE_MAX == 24576, "a sentence names it");
-		call_finish(call, STATUS_RESOURCE_EXHAUSTED, "request headers too large (at most 24576 bytes)");
+		call_finish(call, STATUS_RESOURCE_EXHAUSTED, REFUSAL_TOO_LARGE,
+		            "request headers too large (at most 24576 bytes)");
 	} else if (!request->post) {
 		refuse_http(call, "405");
 	} else if (!request->grpc) {
 		refuse_http(call, "415");
 	} else if (method == NULL) {
 		snprintf(message, sizeof message, "unknown method '%.100s'", request->path);
-		call_finish(call, STATUS_UNIMPLEMENTED, message);
+		call_finish(call, STATUS_UNIMPLEMENTED, REFUSAL_UNKNOWN_METHOD, message);
 	} else if (request->mistimed) {
 		call_refuse(call, -EINVAL, "malformed grpc-timeout header");
 	} else if (rpc_stopping(call->rpc)) {
@@ -348,18 +330,19 @@ static void refuse_framing(struct call *call, int error, size_t size)
 	char message[RPC_MESSAGE_SIZE];
 	snprintf(message, sizeof message, "message too large (%zu bytes, at most %u)", size, FRAMING_SIZE_MAX);
 	if (error == -EMSGSIZE)
-		call_finish(call, STATUS_RESOURCE_EXHAUSTED, message);
+		call_finish(call, STATUS_RESOURCE_EXHAUSTED, REFUSAL_TOO_LARGE, message);
 	else
-		call_finish(call, STATUS_INTERNAL, "malformed gRPC message: the compressed flag must be 0 or 1");
+		call_finish(call, STATUS_INTERNAL, REFUSAL_INVALID_REQUEST,
+		            "malformed gRPC message: the compressed flag must be 0 or 1");
 }
 
 static void refuse_compression(struct call *call)
 {
 	call->accept_encoding = "identity";
 	if (call->request.encoded)
-		call_finish(call, STATUS_UNIMPLEMENTED, "compressed messages are not supported");
+		call_finish(call, STATUS_UNIMPLEMENTED, REFUSAL_UNSUPPORTED, "compressed messages are not supported");
 	else
-		call_finish(call, STATUS_INTERNAL,
+		call_finish(call, STATUS_INTERNAL, REFUSAL_INVALID_REQUEST,
 		            "the message is compressed, but grpc-encoding does not specify an algorithm");
 }
 
@@ -381,13 +364,14 @@ static void take_messages(struct call *call)
 	const struct method *method = call->method;
 	if (!method->client_streams && !call->taken) {
 		if (next(call, &message) == 1 && framing_exceeds(&call->input))
-			call_finish(call, STATUS_INTERNAL,
+			call_finish(call, STATUS_INTERNAL, REFUSAL_INVALID_REQUEST,
 			            "this method takes one request message, but the client sent more");
 		if (call->done || !call->ended)
 			return;
 		if (next(call, &message) != 1) {
 			if (!call->done)
-				call_finish(call, STATUS_INTERNAL, "the request message is missing or truncated");
+				call_finish(call, STATUS_INTERNAL, REFUSAL_INVALID_REQUEST,
+				            "the request message is missing or truncated");
 			return;
 		}
 	}
@@ -406,7 +390,8 @@ static void take_messages(struct call *call)
 	if (!call->done && call->ended && !call->paused && !call->told_ended) {
 		call->told_ended = true;
 		if (!framing_empty(&call->input))
-			call_finish(call, STATUS_INTERNAL, "the last request message is truncated");
+			call_finish(call, STATUS_INTERNAL, REFUSAL_INVALID_REQUEST,
+			            "the last request message is truncated");
 		else if (method->ended != NULL)
 			method->ended(call);
 	}

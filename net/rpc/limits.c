@@ -16,7 +16,7 @@ void calls_init(struct rpc *rpc)
 static void finish(struct call *call, enum status status)
 {
 	char reason[POOL_REASON_SIZE];
-	call_finish(call, status, gate_limit(&call->caller, -EAGAIN, reason));
+	call_finish(call, status, REFUSAL_LIMIT_REACHED, gate_limit(&call->caller, -EAGAIN, reason));
 }
 
 /* The same with the errno EAGAIN, which tells clog's client that it may try again. */
@@ -63,7 +63,7 @@ void call_check_input(struct call *call)
 		pool_refuse(&call->rpc->input, &call->user);
 		finish(call, STATUS_RESOURCE_EXHAUSTED);
 	} else if (call->connection->input_size > RPC_CONNECTION_INPUT_SIZE_MAX) {
-		call_finish(call, STATUS_RESOURCE_EXHAUSTED,
+		call_finish(call, STATUS_RESOURCE_EXHAUSTED, REFUSAL_LIMIT_REACHED,
 		            "too much request data is waiting to be processed (at most 16 MiB per connection)");
 	}
 }

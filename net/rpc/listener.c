@@ -121,6 +121,7 @@ int rpc_start(struct rpc **made, uv_loop_t *loop, const struct rpc_options *opti
 	rpc->loop = loop;
 	rpc->service = options->service;
 	rpc->mount_caveats = options->mount_caveats;
+	rpc->report = options->report;
 	rpc->auth = options->acceptor.auth;
 	calls_init(rpc);
 	if (http2_init(rpc) != 0 || arena_init(&rpc->arena) != 0) {

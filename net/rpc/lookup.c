@@ -3,7 +3,6 @@
 #include "net/rpc/private.h"
 
 #include <errno.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -30,18 +29,19 @@ static const char *judged_on(const struct call *call, const char *name)
 
 bool allow_verdict(struct call *call, int status)
 {
-	if (status == -EKEYREJECTED || status == -EAGAIN) {
-		const char *const outsider = call->caller.has_token ? NULL : call->connection->client.outsider;
-		call->error = status == -EAGAIN ? status : -EACCES;
-		call_finish(call, status == -EAGAIN ? STATUS_UNAVAILABLE : STATUS_UNAUTHENTICATED,
-		            outsider != NULL ? outsider : call->caller.refusal);
-	} else if (status == -ENOENT) {
-		call->error = status;
-		call_finish(call, STATUS_NOT_FOUND, call->caller.refusal);
-	} else if (status != 0) {
-		call_refuse(call, status, call->caller.refusal);
+	struct clog_error cause;
+	if (status == 0)
+		return true;
+	gate_cause(&call->caller, status, &cause);
+	if (status != -EKEYREJECTED && status != -EAGAIN) {
+		call_refuse_for(call, &cause);
+		return false;
 	}
-	return status == 0;
+	if (!call->caller.has_token && call->connection->client.outsider != NULL)
+		clog_error_as(&cause, REFUSAL_NOT_AUTHENTICATED, "%s", call->connection->client.outsider);
+	call->error = status == -EAGAIN ? status : -EACCES;
+	call_finish(call, status == -EAGAIN ? STATUS_UNAVAILABLE : STATUS_UNAUTHENTICATED, cause.refusal, cause.text);
+	return false;
 }
 
 bool allow_call(struct call *call)
@@ -153,7 +153,7 @@ bool lookup_synced(struct call *call)
 bool lookup_reader(struct call *call, const char *name, uint32_t id, struct service_reader *reader)
 {
 	struct service *service = call->rpc->service;
-	char message[RPC_MESSAGE_SIZE];
+	struct clog_error cause;
 	const char *const flaw = id != 0 ? NULL : service_reader_name_flaw(name, strlen(name));
 	if (flaw != NULL) {
 		call_refuse(call, -EINVAL, flaw);
@@ -163,24 +163,30 @@ bool lookup_reader(struct call *call, const char *name, uint32_t id, struct serv
 	                       : service_reader_find(service, call->log.id, name, reader);
 	if (rc == 0 && reader->log == call->log.id)
 		return true;
-	if (lookup_synced(call)) {
-		snprintf(message, sizeof message, "the log '%s' has no reader '%.255s'", call->log.name, name);
-		call_refuse(call, -EIDRM, id != 0 ? "the reader was removed" : message);
-	}
+	if (!lookup_synced(call))
+		return false;
+	if (id != 0)
+		clog_error_refuse(&cause, REFUSAL_READER_REMOVED);
+	else
+		clog_error_as(&cause, REFUSAL_NO_SUCH_READER, "the log '%s' has no reader '%.255s'", call->log.name,
+		              name);
+	cause.code = -EIDRM;
+	call_refuse_for(call, &cause);
 	return false;
 }
 
 bool lookup_log(struct call *call, const char *name, uint32_t id)
 {
-	char message[RPC_MESSAGE_SIZE];
+	struct clog_error cause;
 	if (lookup_here(call, name, id))
 		return true;
 	if (call->log.waits) {
 		call_pause(call);
 	} else if (lookup_name(call, name) && lookup_current(call, call->log.name)) {
-		snprintf(message, sizeof message, id != 0 ? "the log '%s' was removed" : "the log '%s' does not exist",
-		         call->log.name);
-		call_refuse(call, -EIDRM, message);
+		clog_error_as(&cause, id != 0 ? REFUSAL_LOG_REMOVED : REFUSAL_NO_SUCH_LOG, "the log '%s' %s",
+		              call->log.name, id != 0 ? "was removed" : "does not exist");
+		cause.code = -EIDRM;
+		call_refuse_for(call, &cause);
 	}
 	return false;
 }

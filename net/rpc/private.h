@@ -66,6 +66,7 @@ struct connection;
 
 /* The members as those who watch are told of them. */
 struct watch_members {
+	char health[SERVICE_HEALTH_SIZE]; /* the member's own */
 	struct service_member all[SERVICE_MEMBERS_MAX];
 	char rpc_addresses[SERVICE_MEMBERS_MAX][SERVICE_ADDRESS_SIZE];
 	size_t count;
@@ -115,6 +116,7 @@ struct rpc {
 	struct observe_limit backup_limit; /* of the event backup_incomplete */
 	uint64_t backup_warning_until_ms;
 	const char *(*mount_caveats)(void);
+	void (*report)(struct service *service, FILE *stream);
 	char backup_warning[SERVICE_HEALTH_SIZE];
 	bool awaits_room;  /* the service was asked to tell */
 	bool closed;       /* all handles are being closed */
@@ -293,6 +295,7 @@ struct call {
 	bool wants_room;   /* call_room said no */
 	enum status status;
 	int error;                      /* negative errno that the status stands for; 0: none */
+	enum refusal refusal;           /* the name of the failure's cause */
 	const char *outcome;            /* of what was to change the log: "refused" or "unknown"; else NULL */
 	const char *accept_encoding;    /* what the client may use instead; else NULL */
 	char *message;                  /* NULL: none */
@@ -329,12 +332,18 @@ bool call_may_keep(struct call *call);
 /* The same for a message that the caller encodes: gives room for it, or NULL if the call is done; and sends so many bytes of that. */
 unsigned char *call_reply_begin(struct call *call, size_t size);
 void call_reply_end(struct call *call, size_t size);
-/* The call is done, with that status; message may be NULL. Nothing happens when it was done already. */
-void call_finish(struct call *call, enum status status, const char *message);
-/* The same with what a negative errno of the service comes to; and with a sentence of one's own. Without one,
- * they use gate_limit's or the errno's default. */
+/* These end the call, unless it is done already. A failure always has a name, for the trailer clog-refusal. */
+void call_succeed(struct call *call);
+/* With the status and errno that a negative errno of the service comes to; and with the cause that gate_explain finds,
+ * with a sentence that words the errno's usual cause, with another cause (NULL: its usual sentence), or with `cause`. */
 void call_fail(struct call *call, int error);
 void call_refuse(struct call *call, int error, const char *message);
+void call_refuse_as(struct call *call, enum refusal refusal, const char *message);
+void call_refuse_for(struct call *call, const struct clog_error *cause);
+/* Like call_fail for a call about a reader, to which -EIDRM refers. */
+void call_fail_reader(struct call *call, int error);
+/* With another status than the errno's. The caller sets call->error, if the client is to get an errno. */
+void call_finish(struct call *call, enum status status, enum refusal refusal, const char *message);
 /* Fails the call with -ESHUTDOWN: the `drain` of a method that has nothing to complete first. */
 void call_shut_down(struct call *call);
 /* No more messages are taken in; they are again. */

@@ -5,6 +5,8 @@
 
 #include "net/acceptor/acceptor.h"
 
+#include <stdio.h>
+
 struct clog_error;
 struct rpc;
 struct uv_loop_s;
@@ -14,6 +16,7 @@ struct rpc_options {
 	struct acceptor_options acceptor;
 	struct service *service; /* outlives the door */
 	const char *(*mount_caveats)(void); /* for State.mount_caveats; may be NULL */
+	void (*report)(struct service *service, FILE *stream); /* writes ReportResponse.text; may be NULL */
 };
 
 /* Listens. -EADDRINUSE and the like, -EINVAL for an address that is none, -EACCES without certificates where others could

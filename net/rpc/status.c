@@ -4,13 +4,13 @@
 
 enum status status_of(int error)
 {
-	const enum status status = (enum status)service_error(error)->grpc;
+	const enum status status = (enum status)refusal_of(error)->grpc;
 	return error == 0 || status != STATUS_OK ? status : STATUS_INTERNAL;
 }
 
 const char *status_sentence(int error)
 {
-	return service_error(error)->grpc != 0 ? service_error(error)->message : "internal server error";
+	return refusal_of(error)->grpc != 0 ? refusal_of(error)->sentence : "internal server error";
 }
 
 size_t status_encode(const char *message, char *text, size_t capacity)

@@ -1,7 +1,6 @@
 /* gate: identifies callers, and judges what they ask for. */
 #include "service/gate/gate.h"
 
-#include "base/error/error.h"
 #include "base/observe/observe.h"
 #include "service/readers/excess.h"
 #include "service/readers/letters.h"
@@ -25,23 +24,39 @@ void gate_init(struct gate_caller *caller, const char *door, struct service *ser
 	}
 }
 
-static int refuse(struct gate_caller *caller, int status, const char *sentence)
+static int refuse(struct gate_caller *caller, enum refusal refusal, const char *sentence)
 {
+	sentence = sentence != NULL ? sentence : refusal_row(refusal)->sentence;
 	snprintf(caller->refusal, sizeof caller->refusal, "%.*s", (int)sizeof caller->refusal - 1, sentence);
-	return status;
+	caller->refusal_name = refusal;
+	return refusal_row(refusal)->code;
+}
+
+static int refuse_command(struct gate_caller *caller, const struct service_command *command, int status)
+{
+	struct clog_error cause;
+	service_explain(caller->service, command, status, &cause);
+	return refuse(caller, clog_error_refusal(&cause), cause.text);
+}
+
+int gate_cause(const struct gate_caller *caller, int status, struct clog_error *cause)
+{
+	clog_error_set(cause, status, "%s", caller->refusal);
+	return clog_error_name(cause, status, caller->refusal_name);
 }
 
 static int take_bearer(struct gate_caller *caller, const char *text, size_t size)
 {
 	struct clog_error err = {0};
 	if (caller->policy->access == NULL)
-		return refuse(caller, -EKEYREJECTED, "this member does not accept tokens");
+		return refuse(caller, REFUSAL_NOT_AUTHENTICATED, "this member does not accept tokens");
 	if (size > AUTH_BEARER_SIZE_MAX)
-		return refuse(caller, -EKEYREJECTED, "the token is too long");
+		return refuse(caller, REFUSAL_BAD_TOKEN, "the token is too long");
 	const int rc = auth_access_bearer(caller->policy->access, text, size, caller->name, &caller->principal, &err);
 	if (rc == -EAGAIN)
-		return refuse(caller, rc, "this member has not loaded the cluster's tokens yet; try again");
-	return rc == 0 ? 0 : refuse(caller, -EKEYREJECTED, err.text);
+		return refuse(caller, REFUSAL_NOT_READY,
+		              "this member has not loaded the cluster's tokens yet; try again");
+	return rc == 0 ? 0 : refuse(caller, REFUSAL_BAD_TOKEN, err.text);
 }
 
 static int take_token(struct gate_caller *caller, const char *text, size_t size)
@@ -50,10 +65,11 @@ static int take_token(struct gate_caller *caller, const char *text, size_t size)
 	size_t skip = sizeof scheme - 1;
 	caller->token_flaw = "invalid_request";
 	if (caller->has_token || text == NULL)
-		return refuse(caller, -EKEYREJECTED, "more than one Authorization header");
+		return refuse(caller, REFUSAL_NOT_AUTHENTICATED, "more than one Authorization header");
 	caller->token_flaw = NULL;
 	if (size < skip || strncasecmp(text, scheme, skip) != 0)
-		return refuse(caller, -EKEYREJECTED, "invalid Authorization header: expected 'Bearer TOKEN'");
+		return refuse(caller, REFUSAL_NOT_AUTHENTICATED,
+		              "invalid Authorization header: expected 'Bearer TOKEN'");
 	caller->token_flaw = "invalid_token";
 	while (skip < size && text[skip] == ' ')
 		skip++;
@@ -151,6 +167,14 @@ unsigned gate_withheld(const struct gate_caller *caller, unsigned parts)
 	return withheld;
 }
 
+/* The remedy depends on who is denied. For local and anonymous users, the sentence has it. */
+static enum refusal name_denial(enum auth_kind kind)
+{
+	if (kind == AUTH_TOKEN)
+		return REFUSAL_TOKEN_LACKS_RIGHT;
+	return kind == AUTH_USER || kind == AUTH_ANONYMOUS ? REFUSAL_PERMISSION_DENIED : REFUSAL_RIGHT_MISSING;
+}
+
 int gate_check(struct gate_caller *caller, unsigned action, const char *log)
 {
 	const struct auth_principal *principal = &caller->principal;
@@ -166,15 +190,17 @@ int gate_check(struct gate_caller *caller, unsigned action, const char *log)
 	if (caller->token_status != 0)
 		return rc;
 	if (rc == -EAGAIN)
-		return refuse(caller, rc, "this member has not loaded the access list yet; try again");
+		return refuse(caller, REFUSAL_NOT_READY, "this member has not loaded the access list yet; try again");
 	if (principal->kind == AUTH_NOBODY)
-		return refuse(caller, -EKEYREJECTED,
-		              "authentication required: present a token or a client certificate");
+		return refuse(caller, REFUSAL_NO_CREDENTIALS, NULL);
 	if (is_over(principal))
-		return refuse(caller, -EKEYREJECTED, "the token has expired");
+		return refuse(caller, REFUSAL_BAD_TOKEN, "the token has expired");
 	const size_t size = strlen(auth_refusal_on(caller->policy, principal, name, log, caller->refusal));
-	if (gate_token_has_ended(caller))
+	caller->refusal_name = name_denial(principal->kind);
+	if (gate_token_has_ended(caller)) {
 		snprintf(caller->refusal + size, sizeof caller->refusal - size, ", because it was revoked");
+		caller->refusal_name = REFUSAL_BAD_TOKEN;
+	}
 	return -EACCES;
 }
 
@@ -202,7 +228,8 @@ static int explain(struct gate_caller *caller, int status, const char *cause)
 	if (status != -EACCES)
 		return status;
 	snprintf(sentence, sizeof sentence, "%s: %s", cause, caller->refusal);
-	return refuse(caller, status, sentence);
+	refuse(caller, caller->refusal_name, sentence);
+	return status;
 }
 
 static int find_dead_letter(struct gate_caller *caller, unsigned action, const char *name, uint32_t *id)
@@ -213,7 +240,7 @@ static int find_dead_letter(struct gate_caller *caller, unsigned action, const c
 	                                                               : service_log_name_flaw(name, strlen(name));
 	if (flaw != NULL) {
 		snprintf(sentence, sizeof sentence, "invalid dead-letter log: %s", flaw);
-		return refuse(caller, -EINVAL, sentence);
+		return refuse(caller, REFUSAL_INVALID_REQUEST, sentence);
 	}
 	const int rc = gate_check(caller, action, name);
 	if (rc != 0)
@@ -221,7 +248,7 @@ static int find_dead_letter(struct gate_caller *caller, unsigned action, const c
 	if (service_log_find(caller->service, name, &log) != 0) {
 		snprintf(sentence, sizeof sentence, "the dead-letter log '%.255s' does not exist%s", name,
 		         action == AUTH_PRODUCE ? "; create it first" : "");
-		return refuse(caller, -ENOENT, sentence);
+		return refuse(caller, REFUSAL_NO_DEAD_LETTER_LOG, sentence);
 	}
 	*id = log.id;
 	return 0;
@@ -265,7 +292,7 @@ static int judge_dead_letter(struct gate_caller *caller, unsigned action, const 
 	if (delivery->attempts == 0)
 		return 0;
 	if (gate_dead_letter_name(caller, delivery, name)[0] == '\0')
-		return refuse(caller, -ENOENT, "the dead-letter log does not exist, or you have no access to it");
+		return refuse(caller, REFUSAL_NO_DEAD_LETTER_LOG, NULL);
 	return find_dead_letter(caller, action, name, &id);
 }
 
@@ -274,11 +301,10 @@ static int judge_delivery(struct gate_caller *caller, const struct service_comma
                           const struct service_delivery *old)
 {
 	struct service_delivery merged = command->delivery;
-	char text[SERVICE_REASON_SIZE];
 	if ((command->kept & SERVICE_DELIVERY_ASIDE) == SERVICE_DELIVERY_ASIDE)
 		return 0;
 	if (service_delivery_merge(&merged, command->kept, old) < 0)
-		return refuse(caller, -EINVAL, service_log_reason(caller->service, command, -EINVAL, text));
+		return refuse_command(caller, command, -EINVAL);
 	return judge_dead_letter(caller, AUTH_PRODUCE, &merged);
 }
 
@@ -286,13 +312,11 @@ static int judge_delivery(struct gate_caller *caller, const struct service_comma
 static int judge_redrive(struct gate_caller *caller, const struct service_command *command)
 {
 	struct service_delivery source = {.attempts = 1};
-	char text[SERVICE_REASON_SIZE];
 	int rc = gate_check(caller, AUTH_PRODUCE, caller->log);
 	if (rc != 0)
 		return rc;
 	rc = service_redrive_source(caller->service, command, &source.dead_letter);
-	return rc == 0 ? judge_dead_letter(caller, AUTH_CONSUME, &source)
-	               : refuse(caller, rc, service_log_reason(caller->service, command, rc, text));
+	return rc == 0 ? judge_dead_letter(caller, AUTH_CONSUME, &source) : refuse_command(caller, command, rc);
 }
 
 static int judge_setting(struct gate_caller *caller, struct service_command *command)
@@ -301,12 +325,12 @@ static int judge_setting(struct gate_caller *caller, struct service_command *com
 	struct clog_error err = {0};
 	const int level = auth_setting_level(&setting);
 	if (level < 0)
-		return refuse(caller, level, "out of memory");
+		return refuse(caller, REFUSAL_OUT_OF_MEMORY, "out of memory");
 	command->set.level = (unsigned)level;
 	if (command->set.force || strcmp(setting.key, AUTH_ACL_KEY) != 0)
 		return 0;
 	const int rc = auth_acl_keeps(setting.value, setting.size, &caller->principal, caller->log, &err);
-	return rc == 0 ? 0 : refuse(caller, rc, err.text);
+	return rc == 0 ? 0 : refuse(caller, rc == -EINVAL ? REFUSAL_ACL_LOCKS_OUT : refusal_of(rc)->refusal, err.text);
 }
 
 int gate_take(struct gate_caller *caller, const char *log)
@@ -391,9 +415,23 @@ const char *gate_space_refusal(const struct gate_caller *caller, int status, uin
 	const char *const cause = gate_space_cause(caller, status, log, room);
 	if (cause == NULL)
 		return NULL;
-	(void)snprintf(text, SERVICE_HEALTH_SIZE, "%s; %.*s", service_error(status)->message,
+	(void)snprintf(text, SERVICE_HEALTH_SIZE, "%s; %.*s", refusal_of(status)->sentence,
 	               (int)SERVICE_EXCESS_TEXT_SIZE, cause);
 	return text;
+}
+
+void gate_explain(const struct gate_caller *caller, const struct service_command *command, int status, uint32_t log,
+                  struct clog_error *cause)
+{
+	char limit[POOL_REASON_SIZE], space[SERVICE_HEALTH_SIZE];
+	const char *sentence = gate_limit(caller, status, limit);
+	if (sentence != NULL && status == -EAGAIN) {
+		clog_error_as(cause, REFUSAL_LIMIT_REACHED, "%s", sentence);
+	} else if (!service_explain(caller->service, command, status, cause)) {
+		sentence = sentence != NULL ? sentence : gate_space_refusal(caller, status, log, space);
+		if (sentence != NULL)
+			clog_error_wrap(cause, cause, "%s", sentence);
+	}
 }
 
 void gate_health(const struct gate_caller *caller, struct service_health *health)
@@ -417,9 +455,9 @@ int gate_judge(struct gate_caller *caller, struct service_command *command)
 	if (command->kind == SERVICE_SET)
 		key = command->set.key;
 	if (right == SERVICE_RIGHT_NOBODY)
-		return refuse(caller, -EINVAL, "unknown command");
+		return refuse(caller, REFUSAL_INVALID_REQUEST, "unknown command");
 	if (service_command_has_log(row) && service_log(caller->service, command->log, &log) != 0)
-		return refuse(caller, -EIDRM, "the log was removed");
+		return refuse(caller, REFUSAL_LOG_REMOVED, NULL);
 	if (row->subject == SERVICE_OF_READER && service_reader(caller->service, command->reader, &reader) == 0)
 		key = reader.name;
 	snprintf(caller->log, sizeof caller->log, "%s", name);

@@ -25,6 +25,7 @@ struct gate_caller {
 	int token_status;                /* not 0: every check fails with it */
 	const char *token_flaw;          /* RFC 6750's error code for a refused token, or NULL */
 	char refusal[AUTH_REFUSAL_SIZE]; /* why the last check failed, for the caller to read */
+	enum refusal refusal_name;       /* and the name of that cause */
 	/* The log's name, the reader's name or setting's key, and the reader's offset, saved for the audit event. */
 	char log[SERVICE_LOG_NAME_SIZE], key[SERVICE_LOG_NAME_SIZE];
 	uint64_t place;
@@ -49,6 +50,8 @@ bool gate_has_all(const struct gate_caller *caller, unsigned action);
 /* Checks the caller's right to the action on the log (NULL: on some log). Returns 0, or with a sentence in
  * caller->refusal: -EACCES or -EKEYREJECTED (not authenticated), with the event denied; -EAGAIN (rules not loaded). */
 int gate_check(struct gate_caller *caller, unsigned action, const char *log);
+/* Sets `cause` to the status of the last failed check, with its name and sentence. Returns the status. */
+int gate_cause(const struct gate_caller *caller, int status, struct clog_error *cause);
 /* Returns those of the cluster-wide `parts` (enum service_withheld) that the caller may not see. Emits no event. For
  * LOGS and READERS it may have to go through every log on which the caller has the right. */
 unsigned gate_withheld(const struct gate_caller *caller, unsigned parts);
@@ -99,6 +102,10 @@ const char *gate_space_cause(const struct gate_caller *caller, int status, uint3
  * the callback of the request that failed. */
 const char *gate_space_refusal(const struct gate_caller *caller, int status, uint32_t log,
                                char text[SERVICE_HEALTH_SIZE]);
+/* Sets `cause` to the best name and sentence that the caller may see for a request that the service has just refused: from
+ * gate_limit, service_explain or gate_space_refusal. `command` is NULL for other requests; `log` is the log's id. */
+void gate_explain(const struct gate_caller *caller, const struct service_command *command, int status, uint32_t log,
+                  struct clog_error *cause);
 /* Like service_health, but the text about a full disk includes gate_space_cause. */
 void gate_health(const struct gate_caller *caller, struct service_health *health);
 

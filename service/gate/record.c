@@ -7,9 +7,11 @@
 #include "service/text/key_name.h"
 #include "service/topics/topics.h"
 
+#include <assert.h>
 #include <string.h>
 
-#define FIELDS_MAX (13 + SERVICE_DELIVERY_ROWS) /* 5 of a file, 6 of every command, lifted, the address; arguments */
+#define FIELDS_MAX                                                                                                     \
+	(14 + SERVICE_DELIVERY_ROWS) /* 5 of a file, 6 of every command, kept, lifted, the address; arguments */
 #define SECOND_NS 1000000000u
 
 static struct observe_field *put_delivery(struct observe_field *next, const struct service_delivery *delivery,
@@ -26,44 +28,105 @@ static struct observe_field *put_delivery(struct observe_field *next, const stru
 	return next;
 }
 
-static struct observe_field *put_arguments(struct observe_field *next, const struct gate_caller *caller,
-                                           const struct service_command *command, char name[SERVICE_LOG_NAME_SIZE])
+/* The texts that the fields of an event point to. */
+struct texts {
+	char dead_letter[SERVICE_LOG_NAME_SIZE];
+	char kept[SERVICE_CHANGE_TEXT_SIZE];
+};
+
+static struct observe_field *put_retention(struct observe_field *next, const struct service_retention *retention)
 {
-	const enum service_command_kind kind = command->kind;
-	if (service_command_row(kind)->subject == SERVICE_OF_MEMBER) {
-		*next++ = OBSERVE_NUMBER("member", command->member);
-		if (kind == SERVICE_SET_ROLE)
-			*next++ = OBSERVE_TEXT("role", service_role_name(command->role));
-	} else if (kind == SERVICE_RETAIN) {
-		*next++ = OBSERVE_NUMBER("bytes", command->retain.bytes);
-		*next++ = OBSERVE_NUMBER("seconds", command->retain.time_ns / SECOND_NS);
-	} else if (kind == SERVICE_DELIVERY) {
-		next = put_delivery(next, &command->delivery, gate_dead_letter_name(caller, &command->delivery, name));
-	} else if (kind == SERVICE_REDRIVE) {
-		const struct service_delivery source = {.attempts = 1, .dead_letter = command->redrive->from};
-		*next++ = OBSERVE_TEXT("dead_letter", gate_dead_letter_name(caller, &source, name));
-		*next++ = OBSERVE_NUMBER("offset", command->redrive->offset);
-		*next++ = OBSERVE_NUMBER("sent", command->redrive->sent);
-	} else if (kind == SERVICE_BREAK_LOCKS) {
-		*next++ = OBSERVE_NUMBER("pid", command->lock_pid);
-		*next++ = OBSERVE_NUMBER("broken", command->status == 0 ? command->lock_count : 0);
-	} else if (kind == SERVICE_RAISE) {
-		*next++ = OBSERVE_NUMBER("to", command->level);
-	} else if (kind == SERVICE_IDS) {
-		*next++ = OBSERVE_NUMBER("seconds", command->window_ms / 1000);
-	} else if (kind == SERVICE_SET) {
-		*next++ = OBSERVE_NUMBER("size", command->set.size);
-	} else if (kind == SERVICE_REMOVE_READER) {
-		*next++ = OBSERVE_NUMBER("offset", caller->place);
-	} else if (kind == SERVICE_WAKE) {
-		*next++ = command->offset == SERVICE_WAKE_ALL ? OBSERVE_NUMBER("all", 1)
-		                                              : OBSERVE_NUMBER("offset", command->offset);
-		*next++ = OBSERVE_NUMBER("woken", command->woken_count);
-	} else if (kind == SERVICE_TRIM || kind == SERVICE_CREATE_READER || kind == SERVICE_MOVE_READER ||
-	           kind == SERVICE_SKIP) {
-		*next++ = OBSERVE_NUMBER("offset", command->offset);
-	} else if (kind == SERVICE_COMPRESS || service_command_row(kind)->flag != NULL) {
-		*next++ = OBSERVE_NUMBER("on", command->on);
+	static_assert(sizeof *retention == 3 * sizeof(uint64_t), "each setting has a field");
+	*next++ = OBSERVE_NUMBER("bytes", retention->bytes);
+	*next++ = OBSERVE_NUMBER("seconds", retention->time_ns / SECOND_NS);
+	if (retention->time_ns % SECOND_NS != 0)
+		*next++ = OBSERVE_NUMBER("nanoseconds", retention->time_ns % SECOND_NS);
+	if (retention->cap != 0)
+		*next++ = OBSERVE_NUMBER("cap", service_cap_after(retention->cap, 0));
+	return next;
+}
+
+static struct observe_field *put_redrive(struct observe_field *next, const struct gate_caller *caller,
+                                         const struct service_redrive *redrive, struct texts *texts)
+{
+	const struct service_delivery source = {.attempts = 1, .dead_letter = redrive->from};
+	*next++ = OBSERVE_TEXT("dead_letter", gate_dead_letter_name(caller, &source, texts->dead_letter));
+	*next++ = OBSERVE_NUMBER("offset", redrive->offset);
+	*next++ = OBSERVE_NUMBER("sent", redrive->sent);
+	if (redrive->end != SERVICE_REDRIVE_ALL)
+		*next++ = OBSERVE_NUMBER("end", redrive->end);
+	if (redrive->with_unlabelled)
+		*next++ = OBSERVE_NUMBER("unlabelled", 1);
+	return next;
+}
+
+/* Adds two fields, or only the first if the second has no name. */
+static struct observe_field *put(struct observe_field *next, struct observe_field first, struct observe_field second)
+{
+	*next++ = first;
+	if (second.key != NULL)
+		*next++ = second;
+	return next;
+}
+#define NONE ((struct observe_field){0})
+#define NUMBER OBSERVE_NUMBER
+#define FLAG(key, on) ((on) ? NUMBER(key, 1) : NONE)
+
+static struct observe_field *put_arguments(struct observe_field *next, const struct gate_caller *caller,
+                                           const struct service_command *command, struct texts *texts)
+{
+	switch (command->kind) {
+	case SERVICE_SET_ROLE:
+		return put(next, NUMBER("member", command->member),
+		           OBSERVE_TEXT("role", service_role_name(command->role)));
+	case SERVICE_REMOVE:
+	case SERVICE_TRANSFER:
+		return put(next, NUMBER("member", command->member), NONE);
+	case SERVICE_RETAIN:
+		return put_retention(next, &command->retain);
+	case SERVICE_DELIVERY:
+		return put_delivery(next, &command->delivery,
+		                    gate_dead_letter_name(caller, &command->delivery, texts->dead_letter));
+	case SERVICE_REDRIVE:
+		return put_redrive(next, caller, command->redrive, texts);
+	case SERVICE_BREAK_LOCKS:
+		return put(next, NUMBER("pid", command->lock_pid),
+		           NUMBER("broken", command->status == 0 ? command->lock_count : 0));
+	case SERVICE_RAISE:
+		return put(next, NUMBER("to", command->level), NONE);
+	case SERVICE_IDS:
+		return put(next, NUMBER("seconds", command->window_ms / 1000), NONE);
+	case SERVICE_SET: /* a value may be a token's hash, so only its size is shown */
+		return put(next, NUMBER("size", command->set.size), FLAG("force", command->set.force));
+	case SERVICE_CONFIGURE:
+		return put(next,
+		           OBSERVE_TEXT("configs", command->configure.text != NULL ? command->configure.text : ""),
+		           command->configure.kept != 0 ? NUMBER("kept_configs", command->configure.kept) : NONE);
+	case SERVICE_REMOVE_READER:
+		return put(next, NUMBER("offset", caller->place), NONE);
+	case SERVICE_WAKE:
+		return put(next,
+		           command->offset == SERVICE_WAKE_ALL ? NUMBER("all", 1) : NUMBER("offset", command->offset),
+		           NUMBER("woken", command->woken_count));
+	case SERVICE_MOVE_READER:
+		return put(next, NUMBER("offset", command->offset), FLAG("only_forward", command->only_forward));
+	case SERVICE_COMPACT_NOW:
+		return command->offset == UINT64_MAX ? next : put(next, NUMBER("offset", command->offset), NONE);
+	case SERVICE_TRIM:
+	case SERVICE_CREATE_READER:
+	case SERVICE_SKIP:
+		return put(next, NUMBER("offset", command->offset), NONE);
+	case SERVICE_COMPRESS:
+		SERVICE_FLAG_CASES
+		return put(next, NUMBER("on", command->on), NONE);
+	/* clang-format off */
+	case SERVICE_CREATE_LOG: case SERVICE_REMOVE_LOG: /* these have no arguments, and the rest has no event */
+	case SERVICE_END: case SERVICE_FIND_LOG: case SERVICE_FIND_READERS: case SERVICE_FIND_HOLDERS:
+	case SERVICE_FIND_FAILING: case SERVICE_FIND_WAITING: case SERVICE_FIND_LOCKS: case SERVICE_FENCE:
+	case SERVICE_CHECK_COMPACTION: case SERVICE_OPEN_SESSION: case SERVICE_PLACES: case SERVICE_NEW_PRODUCER:
+	case SERVICE_COMMIT: case SERVICE_ROSTERS: case SERVICE_COMMAND_KINDS:
+		break;
+		/* clang-format on */
 	}
 	return next;
 }
@@ -85,7 +148,8 @@ void gate_record(const struct gate_caller *caller, const struct service_command 
 {
 	const struct service_command_row *row = service_command_row(command->kind);
 	struct observe_field fields[FIELDS_MAX], *next = fields;
-	char principal[AUTH_TEXT_SIZE], name[SERVICE_LOG_NAME_SIZE], lifted[SERVICE_CHANGE_TEXT_SIZE];
+	char principal[AUTH_TEXT_SIZE], lifted[SERVICE_CHANGE_TEXT_SIZE];
+	struct texts texts;
 	char locked[3 * SERVICE_LOCK_KEY_MAX + 1];
 	if (row->read_only || row->right == SERVICE_RIGHT_PRODUCE)
 		return;
@@ -107,7 +171,9 @@ void gate_record(const struct gate_caller *caller, const struct service_command 
 	if (status != 0 && file == NULL)
 		*next++ = OBSERVE_TEXT("error", strerror(-status));
 	*next++ = OBSERVE_TEXT("log", caller->log);
-	next = put_arguments(next, caller, command, name);
+	next = put_arguments(next, caller, command, &texts);
+	if (command->kept != 0)
+		*next++ = OBSERVE_TEXT("kept", service_change_list(command->kept, texts.kept));
 	if (status == 0 && command->lifted != 0)
 		*next++ = OBSERVE_TEXT("lifted", service_change_list(command->lifted, lifted));
 	if (caller->address[0] != '\0')

@@ -46,8 +46,7 @@ static int parse_point(struct service_due *due, const char *text, uint64_t now_n
 	struct clog_error cause;
 	/* parse_when's message lists forms for past times, so replace it with the forms of a due time. */
 	if (parse_when(text, strlen(text), now_ns, &due->ns, &cause) != 0)
-		return clog_error_set(err, -EINVAL, "%s",
-		                      strcmp(cause.text, SERVICE_WHEN_FORMS) == 0 ? FORMS : cause.text);
+		return clog_error_set(err, -EINVAL, "%s", cause.refusal == REFUSAL_INVALID_TIME ? FORMS : cause.text);
 	due->absolute = !is_age(text);
 	if (!due->absolute)
 		due->ns = 0;

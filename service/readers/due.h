@@ -10,12 +10,6 @@ struct service_batch;
 
 #define SERVICE_DUE_HEADER "clog.due" /* the name of the header that holds a record's due time */
 #define SERVICE_DUE_SIZE 64U          /* the most bytes of that header's value, with a NUL */
-/* Why an append was refused with -EDOM, and with -ERANGE. */
-#define SERVICE_DUE_MALFORMED                                                                                          \
-	"invalid header 'clog.due': expected a duration such as 10m, or a time such as 2026-12-18T09:00Z"
-#define SERVICE_DUE_OVERTAKEN                                                                                          \
-	"the log's retention would delete the record before it is due; increase the retention age or turn on 'keep' "  \
-	"for the workers' reader"
 
 struct service_due {
 	bool absolute; /* ns is a time since 1970; otherwise a duration from the append */

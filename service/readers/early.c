@@ -37,3 +37,8 @@ const char *service_early_for_hold(struct service *service, const struct service
 	                         age_ns < service_due_wait(&due, record->time_ns),
 	                 reader.waiting);
 }
+
+bool service_early_finishes_jobs(const struct service_reader *reader)
+{
+	return reader->delivery.attempts != 0 || reader->delivery.in_flight > 1;
+}

@@ -146,26 +146,6 @@ int service_redrive_source(struct service *service, const struct service_command
 	return *log == command->log ? -EINVAL : 0;
 }
 
-const char *service_redrive_reason(struct service *service, const struct service_command *command, int status)
-{
-	uint32_t log;
-	switch (status) {
-	case -ENOENT:
-		return service_redrive_source(service, command, &log) == -ENOENT
-		               ? "the reader has no dead_letter setting, and no dead-letter log was specified"
-		               : "the dead-letter log does not exist, or you have no access to it";
-	case -EINVAL:
-		return "the dead-letter log cannot be the reader's own log";
-	case -EBUSY:
-		return "cannot redrive while another program is using the reader '" SERVICE_REDRIVE_READER
-		       "' of the dead-letter log; stop that program first";
-	case -EOVERFLOW:
-		return "too many dead letters were redriven out of order; redrive the older ones first";
-	default:
-		return NULL;
-	}
-}
-
 void service_redrive_json(struct json_out *json, const struct service_redrive *redrive)
 {
 	json_out_object(json, NULL);

@@ -90,8 +90,6 @@ struct service;
 struct service_command;
 /* Gives the id of the dead-letter log of a SERVICE_REDRIVE. -ENOENT if its reader has none, -EINVAL, -EIDRM. */
 int service_redrive_source(struct service *service, const struct service_command *command, uint32_t *log);
-/* A static sentence that says why a SERVICE_REDRIVE failed and what to do; NULL if the error is a general one. */
-const char *service_redrive_reason(struct service *service, const struct service_command *command, int status);
 /* Writes the counts as a JSON object. */
 void service_redrive_json(struct json_out *json, const struct service_redrive *redrive);
 

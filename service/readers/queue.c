@@ -58,9 +58,27 @@ union service_rows *service_shared_rows(void)
 	return &rows;
 }
 
+void service_lend_rows(struct service_command *command)
+{
+	switch (service_command_row(command->kind)->listing) {
+	case SERVICE_LISTS_HOLDERS:
+		command->holders = service_shared_rows()->holders;
+		break;
+	case SERVICE_LISTS_JOBS:
+		command->failing = service_shared_rows()->failing;
+		break;
+	case SERVICE_LISTS_LOCKS:
+		command->locks = service_shared_rows()->locks;
+		break;
+	case SERVICE_LISTS_READERS: /* marks are optional */
+	case SERVICE_LISTS_NOTHING:
+		break;
+	}
+}
+
 bool service_lists_jobs(enum service_command_kind kind)
 {
-	return kind == SERVICE_FIND_FAILING || kind == SERVICE_FIND_WAITING;
+	return service_command_row(kind)->listing == SERVICE_LISTS_JOBS;
 }
 
 bool service_next_page(struct service_command *command)

@@ -158,5 +158,7 @@ union service_rows {
 /* Returns static memory for a command's rows. A service writes them just before the callback, so all commands on one
  * loop can share it, if each uses its rows only in that callback. Not for libclog, which has several loops. */
 union service_rows *service_shared_rows(void);
+/* Points a command at that memory, if its kind lists holders, jobs or locks. */
+void service_lend_rows(struct service_command *command);
 
 #endif

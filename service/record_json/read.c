@@ -118,7 +118,7 @@ static int read_headers(struct record_json_reader *reader, const json_t *list, s
 		if (read_header(reader, json_array_get(list, i), &header, &cause) != 0)
 			return clog_error_set(err, -EINVAL, "header %zu: %s", i + 1, cause.text);
 		if (service_attributes_add(attributes, header.name, header.value) != 0)
-			return clog_error_set(err, -E2BIG, SERVICE_ATTRIBUTES_TOO_LARGE);
+			return clog_error_refuse(err, REFUSAL_HEADERS_TOO_LARGE);
 	}
 	return 0;
 }
@@ -266,8 +266,7 @@ static int add(struct service_builder *batch, struct service_bytes value, const 
 	if (rc == -EMSGSIZE)
 		return clog_error_set(err, rc, "record too large (at most %u bytes), or the batch is full",
 		                      SERVICE_RECORD_SIZE_MAX);
-	return rc == 0 ? 0
-	               : clog_error_set(err, rc, "%s", rc == -ENOMEM ? "out of memory" : service_error(rc)->message);
+	return rc == 0 ? 0 : clog_error_set(err, rc, "%s", rc == -ENOMEM ? "out of memory" : refusal_of(rc)->sentence);
 }
 
 int record_json_read(struct record_json_reader *reader, json_t *json, struct service_builder *batch,

@@ -35,9 +35,6 @@ const char *service_size_print_rounded(uint64_t bytes, char text[SERVICE_SIZE_TE
 /* ---- Times ---- */
 
 #define SERVICE_WHEN_SIZE_MAX 64u /* bytes of the longest text that service_parse_when accepts */
-/* The error message for a text in none of the forms that service_parse_when accepts. */
-#define SERVICE_WHEN_FORMS \
-	"expected an age (1h), a date (2026-12-18T09:00Z), a time of day (09:00), 'today', or seconds since 1970"
 /* Reads a point in time, for SERVICE_SEEK: an age ("1h", "-1h", "2 days ago", "now"), ISO 8601 ("2026-12-18",
  * "20261218", "2026-12-18 09:00:30.5+01:00"; UTC without a zone), a day and a time on this process's clock
  * ("yesterday", "09:00"), the output of date(1), or seconds since 1970 ("1797584400", "@1797584400.5"; with 13, 16 or

@@ -18,7 +18,6 @@
 #define DAY_S 86400
 #define DATE_DIGITS 8U /* as in 20261218 */
 #define READ_AS_UTC "%s has no time zone, so it is read as UTC"
-#define FORMS SERVICE_WHEN_FORMS
 #define ZONES "invalid time zone: expected Z, UTC, an offset such as +01:00, or the name of the local zone"
 #define DATES "expected a date as YYYY-MM-DD, such as 2026-12-18"
 #define CLOCKS "expected the time of day as HH:MM on the 24-hour clock, such as 09:00 or 21:30"
@@ -196,7 +195,7 @@ static int parse_day(const char *at, uint64_t now_ns, bool utc, uint64_t *time_n
 	struct tm now = {0};
 	const int day = take_word(&at, days, false);
 	if (!take_time_of_day(&at, &civil) && day < 0)
-		return clog_error_set(err, -EINVAL, FORMS);
+		return clog_error_refuse(err, REFUSAL_INVALID_TIME);
 	time_t clock_s = (time_t)(now_ns / SECOND_NS);
 	long east_s = utc ? 0 : localtime_r(&clock_s, &now)->tm_gmtoff;
 	if (*at != '\0' && !parse_zone(at, clock_s + east_s, utc, &east_s))
@@ -226,10 +225,10 @@ static int parse_printed(const char *at, bool utc, uint64_t *time_ns, struct clo
 		else if (civil.timed && zone[0] == '\0')
 			at += strlen(memcpy(zone, at, size));
 		else
-			return clog_error_set(err, -EINVAL, FORMS);
+			return clog_error_refuse(err, REFUSAL_INVALID_TIME);
 	}
 	civil.date.tm_year = year - 1900;
-	return year == 0 || civil.date.tm_mon < 0 ? clog_error_set(err, -EINVAL, FORMS)
+	return year == 0 || civil.date.tm_mon < 0 ? clog_error_refuse(err, REFUSAL_INVALID_TIME)
 	                                          : convert(&civil, zone, time_ns, err);
 }
 
@@ -248,7 +247,7 @@ static int parse_seconds(const char *at, uint64_t *time_ns, struct clog_error *e
 		seconds = seconds > SECONDS_MAX ? seconds : 10 * seconds + (*at - '0');
 	const uint64_t fraction_ns = take_fraction(&at);
 	return begins && *at == '\0' ? combine(seconds, fraction_ns, time_ns, err)
-	                             : clog_error_set(err, -EINVAL, FORMS);
+	                             : clog_error_refuse(err, REFUSAL_INVALID_TIME);
 }
 
 static int parse_age(const char *text, uint64_t now_ns, uint64_t *time_ns, struct clog_error *err)
@@ -269,7 +268,7 @@ static int parse(const char *text, size_t size, uint64_t now_ns, bool utc, uint6
 	while (size > 0 && isspace((unsigned char)text[size - 1]))
 		size--;
 	if (size == 0 || size > SERVICE_WHEN_SIZE_MAX || memchr(text, '\0', size) != NULL)
-		return clog_error_set(err, -EINVAL, FORMS);
+		return clog_error_refuse(err, REFUSAL_INVALID_TIME);
 	memcpy(copy, text, size);
 	static const char *const weekdays[] = {"Monday", "Tuesday",  "Wednesday", "Thursday",
 	                                       "Friday", "Saturday", "Sunday",    NULL};

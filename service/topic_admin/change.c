@@ -31,12 +31,13 @@ static void finish(struct change *change)
 	} else if (change->done == change->count && change->touched) {
 		answer.error = *failure;
 	} else if (change->touched || change->doubtful) {
-		clog_error_set(&answer.error, failure->code,
-		               "cannot finish the change on %zu of %zu partitions: %s; repeat the request to finish it",
-		               change->count - change->done, change->count, failure->text);
+		clog_error_wrap(
+			&answer.error, failure,
+			"cannot finish the change on %zu of %zu partitions: %s; repeat the request to finish it",
+			change->count - change->done, change->count, failure->text);
 	} else {
-		clog_error_set(&answer.error, failure->code, "%s%s",
-		               failure->code == -ENOENT ? "" : "nothing was changed: ", failure->text);
+		clog_error_wrap(&answer.error, failure, "%s%s",
+		                failure->code == -ENOENT ? "" : "nothing was changed: ", failure->text);
 	}
 	change->cb(&answer, change->arg);
 	buffer_finish(&change->partitions);
@@ -61,9 +62,9 @@ static bool is_answered(struct change *change)
 		clog_error_set(&change->failure, status,
 		               "the group was changed, but an active consumer could overwrite the change; cannot check "
 		               "for active consumers: %s",
-		               service_error(status)->message);
+		               refusal_of(status)->sentence);
 	else if (status != 0)
-		clog_error_set(&change->failure, status, "%s", service_error(status)->message);
+		clog_error_usual(&change->failure, status);
 	return status == 0;
 }
 
@@ -274,5 +275,5 @@ int topic_admin_change(struct gate_caller *caller, const struct service_topic_re
 	if (rc == SERVICE_PENDING)
 		return rc;
 	free(change);
-	return clog_error_set(&refusal->error, rc, "nothing was changed: %s", service_error(rc)->message);
+	return clog_error_set(&refusal->error, rc, "nothing was changed: %s", refusal_of(rc)->sentence);
 }

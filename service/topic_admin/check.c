@@ -44,15 +44,16 @@ int check_request(struct gate_caller *caller, const struct service_topic_request
 	if (request->kind == SERVICE_TOPIC_COUNT)
 		return 0;
 	const int rc = gate_check(caller, topic_admin_action(request), all ? NULL : request->topic);
-	return rc == 0 ? 0 : clog_error_set(err, rc, "%s", caller->refusal);
+	return rc == 0 ? 0 : gate_cause(caller, rc, err);
 }
 
 int check_no_topic(const struct service_topic_request *request, struct clog_error *err)
 {
-	return clog_error_set(err, -ENOENT, "the topic '%s' does not exist", request->topic);
+	return clog_error_as(err, REFUSAL_NO_SUCH_TOPIC, "the topic '%s' does not exist", request->topic);
 }
 
 int check_no_group(const struct service_topic_request *request, struct clog_error *err)
 {
-	return clog_error_set(err, -ENOENT, "the topic '%s' has no group '%s'", request->topic, request->group);
+	return clog_error_as(err, REFUSAL_NO_SUCH_GROUP, "the topic '%s' has no group '%s'", request->topic,
+	                     request->group);
 }

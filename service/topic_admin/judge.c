@@ -7,14 +7,15 @@
 void judge_fail(struct lane *lane, int status, const char *reason)
 {
 	struct change *change = lane->change;
-	char text[SERVICE_REASON_SIZE];
-	if (reason == NULL && status == -ENOSPC)
-		reason = service_full_sentence(change->service, &lane->command);
-	if (reason == NULL)
-		reason = service_log_reason(change->service, &lane->command, status, text);
+	struct clog_error cause;
+	if (reason == change->caller->refusal)
+		gate_cause(change->caller, status, &cause);
+	else if (reason != NULL)
+		clog_error_set(&cause, status, "%s", reason);
+	else
+		service_explain(change->service, &lane->command, status, &cause);
 	if (change->failure.code == 0)
-		clog_error_set(&change->failure, status, "%s: %s", lane->name,
-		               reason != NULL ? reason : service_error(status)->message);
+		clog_error_wrap(&change->failure, &cause, "%s: %s", lane->name, cause.text);
 }
 
 /* ---- Running groups ---- */
@@ -56,10 +57,10 @@ bool judge_runs(const struct change *change, const struct listed_group *group)
 
 int judge_refuse_running(struct change *change)
 {
-	return clog_error_set(&change->failure, -EBUSY,
-	                      "the group '%s' is active; stop its consumers first (a consumer that was killed stays in "
-	                      "the group until its session times out)",
-	                      change->request.group);
+	return clog_error_as(&change->failure, REFUSAL_GROUP_ACTIVE,
+	                     "the group '%s' is active; stop its consumers first (a consumer that was killed stays in "
+	                     "the group until its session times out)",
+	                     change->request.group);
 }
 
 /* ---- The whole ---- */
@@ -79,9 +80,9 @@ static int choose_partitions(struct change *change)
 	struct service_log log;
 	int rc = 0;
 	if (CREATES(change) && wanted < present)
-		return clog_error_set(&change->failure, -EINVAL,
-		                      "the topic already has %" PRIu32 " partitions, and the number cannot be reduced",
-		                      present);
+		return clog_error_as(&change->failure, REFUSAL_FEWER_PARTITIONS,
+		                     "the topic already has %" PRIu32 " partitions, and the number cannot be reduced",
+		                     present);
 	const int32_t lowest = CREATES(change) && wanted > present ? (int32_t)present : 0;
 	for (int32_t i = lowest; rc == 0 && i < (int32_t)(CREATES(change) ? wanted : present); i++)
 		rc = buffer_add(&change->partitions, &i, sizeof i);
@@ -112,7 +113,7 @@ static int judge_topic(struct change *change)
 	                                     ? service_topic_obstacle(change->service, request->topic)
 	                                     : NULL;
 	if (obstacle != NULL)
-		return clog_error_set(&change->failure, -EBUSY, "%s", obstacle);
+		return clog_error_as(&change->failure, REFUSAL_TOPIC_IN_USE, "%s", obstacle);
 	const int rc = check_has_group(request) ? judge_find_group(change, &group) : 0;
 	if (rc != 0)
 		return rc == -ENOENT ? check_no_group(request, &change->failure)

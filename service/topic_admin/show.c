@@ -386,5 +386,5 @@ int topic_admin_show(struct gate_caller *caller, const struct service_topic_requ
 		return 0;
 	free(answer->json);
 	answer->json = NULL;
-	return answer->error.code != 0 ? rc : clog_error_set(&answer->error, rc, "%s", service_error(rc)->message);
+	return answer->error.code != 0 ? rc : clog_error_usual(&answer->error, rc);
 }

@@ -70,12 +70,12 @@ struct told {
 	char sentence[CLOG_ERROR_TEXT_SIZE];
 };
 
-static void on_ready(void *arg, int status, const char *sentence)
+static void on_ready(void *arg, int status, const struct clog_error *cause)
 {
 	struct told *told = arg;
 	told->told = true;
 	told->status = status;
-	snprintf(told->sentence, sizeof told->sentence, "%s", sentence == NULL ? "" : sentence);
+	snprintf(told->sentence, sizeof told->sentence, "%s", cause == NULL ? "" : cause->text);
 }
 
 static bool is_told(void *arg)

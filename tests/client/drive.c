@@ -169,12 +169,12 @@ static void show_state(struct drive *drive)
 	finish(drive);
 }
 
-static void on_ready(void *arg, int status, const char *sentence)
+static void on_ready(void *arg, int status, const struct clog_error *cause)
 {
 	struct drive *drive = arg;
 	const char *what = drive->words[0];
 	if (status != 0) {
-		fprintf(stderr, "%d: %s\n", status, sentence);
+		fprintf(stderr, "%d: %s\n", status, cause->text);
 		drive->status = 1;
 		finish(drive);
 	} else if (strcmp(what, "append") == 0) {

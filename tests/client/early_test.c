@@ -4,7 +4,6 @@
 #include <errno.h>
 #include <setjmp.h>
 #include <stdarg.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include <cmocka.h>
@@ -13,31 +12,33 @@
 
 static struct far_world *world;
 
-static void copy_sentence(struct service_command *command, void *arg)
+static void note_answer(struct service_command *command, void *arg)
 {
-	*(char **)arg = strdup(client_sentence(world->client));
+	*(bool *)arg = true;
 }
 
-static bool is_copied(void *arg)
+static bool is_answered(void *arg)
 {
-	return *(char **)arg != NULL;
+	return *(bool *)arg;
 }
 
 static void an_early_refusal_gives_its_reason_only_to_its_caller(void **state)
 {
-	struct service_command end = {.kind = SERVICE_END};
-	char *reason = NULL;
+	struct clog_error cause = {0};
+	struct service_command end = {.kind = SERVICE_END, .cause = &cause};
+	bool answered = false;
 	world = far_create(1);
 	far_open_client(world, 1, DEADLINE_MS);
-	world->servers[0].command_failure = -EINVAL;
+	world->servers[0].command_failure = -ENOTEMPTY;
 	assert_true(client_early(world->client, false, &end.log));
-	assert_int_equal(service_command(client_service(world->client), &end, copy_sentence, &reason), SERVICE_PENDING);
-	client_recall(world->client, "another call's reason");
-	far_until(world, is_copied, &reason);
-	assert_int_equal(end.status, -EINVAL);
-	assert_non_null(strstr(reason, world->servers[0].address));
+	assert_int_equal(service_command(client_service(world->client), &end, note_answer, &answered), SERVICE_PENDING);
+	client_recall(world->client, &(struct clog_error){-EIO, "another call's reason"});
+	far_until(world, is_answered, &answered);
+	assert_int_equal(end.status, -ENOTEMPTY);
+	assert_int_equal(cause.code, -ENOTEMPTY);
+	assert_int_equal(cause.refusal, REFUSAL_LOG_NOT_EMPTY);
+	assert_non_null(strstr(cause.text, world->servers[0].address));
 	assert_string_equal(client_sentence(world->client), "another call's reason");
-	free(reason);
 	far_destroy(world);
 }
 

@@ -47,7 +47,7 @@ static void on_settings(void *arg, int status, const struct service_setting *set
 	all->settings_status = status;
 }
 
-static void on_ready(void *arg, int status, const char *sentence)
+static void on_ready(void *arg, int status, const struct clog_error *cause)
 {
 	struct all *all = arg;
 	all->ready++;

@@ -138,10 +138,10 @@ void far_until(struct far_world *world, bool (*holds)(void *arg), void *arg)
 	assert_false(over);
 }
 
-static void on_ready(void *arg, int status, const char *sentence)
+static void on_ready(void *arg, int status, const struct clog_error *cause)
 {
 	if (status != 0)
-		fail_msg("%s", sentence);
+		fail_msg("%s", cause->text);
 	*(bool *)arg = true;
 }
 
@@ -162,7 +162,7 @@ struct outcome {
 	int status;
 };
 
-static void on_outcome(void *arg, int status, const char *sentence)
+static void on_outcome(void *arg, int status, const struct clog_error *cause)
 {
 	*(struct outcome *)arg = (struct outcome){true, status};
 }

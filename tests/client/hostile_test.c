@@ -98,12 +98,12 @@ static void on_appended(struct service_append *append, void *arg)
 	((struct asked *)arg)->appended++;
 }
 
-static void on_ready(void *arg, int status, const char *sentence)
+static void on_ready(void *arg, int status, const struct clog_error *cause)
 {
 	struct asked *asked = arg;
 	asked->ready++;
 	asked->status = status;
-	assert_non_null(sentence);
+	assert_non_null(cause);
 }
 
 static void on_closed(void *arg)

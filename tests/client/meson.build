@@ -20,6 +20,8 @@ test('client_pace', executable('client_pace_test', 'pace_test.c', include_direct
   timeout: 120)
 test('client_outcome', executable('client_outcome_test', 'outcome_test.c', include_directories: root,
   implicit_include_directories: false, dependencies: [client_dep, dependency('cmocka')]), suite: 'client')
+test('client_older', executable('client_older_test', 'older_test.c', include_directories: root,
+  implicit_include_directories: false, dependencies: [client_dep, dependency('cmocka')]), suite: 'client')
 test('client_table', executable('client_table_test', 'table_test.c', include_directories: root,
   implicit_include_directories: false, dependencies: [client_dep, proto_dep, nghttp2_dep, dependency('cmocka')]), suite: 'client')
 foreach name : ['hostile', 'proxied']

@@ -162,7 +162,7 @@ struct asked {
 	struct service_command command;
 	bool done, closed;
 	int status;
-	char sentence[256];
+	char sentence[CLOG_ERROR_TEXT_SIZE];
 };
 
 static void on_appended(struct service_append *append, void *arg)

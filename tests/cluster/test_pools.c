@@ -205,7 +205,7 @@ static void a_limit_of_the_replicated_state_is_reported(void **state)
 	found(CLOG_VERSION);
 	assert_true(MANY(1, SET, .user = hog, .set = {"a", value, sizeof value}) > 0);
 	assert_int_equal(MANY(1, SET, .user = hog, .set = {"b", value, sizeof value}), -ENOSPC);
-	assert_string_equal(pool_reason(&hog, -ENOSPC, false, text), SERVICE_SETTINGS_FULL);
+	assert_string_equal(pool_reason(&hog, -ENOSPC, false, text), refusal_row(REFUSAL_SETTINGS_FULL)->sentence);
 }
 
 int main(void)

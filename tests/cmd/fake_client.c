@@ -29,7 +29,7 @@ struct client {
 	size_t begin, end;
 	client_settings_cb settings_cb;
 	void *settings_arg;
-	void (*ready_cb)(void *arg, int status, const char *sentence);
+	void (*ready_cb)(void *arg, int status, const struct clog_error *cause);
 	void *ready_arg;
 	void (*done)(void *arg);
 	void *done_arg;
@@ -266,10 +266,11 @@ int client_open(struct client **client, struct uv_loop_s *loop, const struct cli
 static void give_ready(struct client *client, void *asked)
 {
 	(void)asked;
-	client->ready_cb(client->ready_arg, fake.ready_status, fake.ready_status != 0 ? "nobody is there" : NULL);
+	client->ready_cb(client->ready_arg, fake.ready_status,
+	                 fake.ready_status != 0 ? &(struct clog_error){.text = "nobody is there"} : NULL);
 }
 
-void client_ready(struct client *client, void (*cb)(void *arg, int status, const char *sentence), void *arg)
+void client_ready(struct client *client, void (*cb)(void *arg, int status, const struct clog_error *cause), void *arg)
 {
 	client->ready_cb = cb;
 	client->ready_arg = arg;
@@ -301,6 +302,11 @@ int client_settings(struct client *client, client_settings_cb cb, void *arg)
 }
 
 /* Other logs are tested with real servers. */
+int client_report(struct client *client, client_report_cb cb, void *arg)
+{
+	return -ENOSYS;
+}
+
 int client_logs(struct client *client, uint32_t page, client_logs_cb cb, void *arg)
 {
 	return -ESHUTDOWN;
@@ -316,15 +322,15 @@ int client_topics(struct client *client, const struct service_topic_request *req
 	return -ESHUTDOWN;
 }
 
-const char *client_sentence(const struct client *client)
+const struct clog_error *client_cause(const struct client *client)
 {
-	(void)client;
-	return "it says so";
+	static const struct clog_error cause = {.text = "it says so"};
+	return &cause;
 }
 
-void client_recall(struct client *client, const char *sentence)
+void client_recall(struct client *client, const struct clog_error *cause)
 {
-	(void)client, (void)sentence;
+	(void)client, (void)cause;
 }
 
 static void take_closed(uv_handle_t *handle)

@@ -32,7 +32,7 @@ test('backup_slips', executable('backup_slips_test', 'backup/backup_slips_test.c
   include_directories: root, dependencies: [backup_dep, isal_dep, dependency('cmocka')]), suite: 'cmd')
 
 # The commands of clog, with a log in memory in the place of the servers.
-foreach place : ['commands/histogram', 'tool/numbers', 'tool/target', 'tool/typos']
+foreach place : ['commands/histogram', 'consume/reason', 'tool/numbers', 'tool/target', 'tool/typos']
   name = paths.name(place)
   test(name, executable(name + '_test', place + '_test.c', include_directories: root,
     dependencies: [clog_commands_dep, client_dep, dependency('cmocka')]), suite: 'cmd')
@@ -42,6 +42,9 @@ foreach place : ['commands/append', 'commands/reading', 'commands/settings', 'co
   test('clog_' + name, executable('clog_' + name + '_test', paths.parent(place) / 'clog_' + name + '_test.c', 'fake_client.c', 'running.c',
     include_directories: root, dependencies: [clog_commands_dep, dependency('cmocka')]), suite: 'cmd')
 endforeach
+
+test('redact', executable('redact_test', 'report/redact_test.c', '../../cmd/report/redact.c', include_directories: root,
+  dependencies: dependency('cmocka')), suite: 'cmd')
 
 # Another function stands for the one that asks whether systemd has started the process.
 test('handover_bus', executable('handover_test', 'lifecycle/handover_test.c',

@@ -1,12 +1,17 @@
 """The tables of the reference agree with those of the code: paths, routes, calls, errors and limits."""
 
 import glob
+import os
 import re
+import sys
 import unittest
 
 import yaml
 
 from pages import ROOT, text
+
+sys.path.append(os.path.join(ROOT, "docs"))
+import errors  # noqa: E402  # it makes docs/reference/errors.md
 
 UNITS = {"": 1, "KiB": 1 << 10, "MiB": 1 << 20, "GiB": 1 << 30, "ms": 1, "s": 1000, "minutes": 60000}
 # For each section of limits.md: how a row begins, and the constants that it states.
@@ -49,7 +54,7 @@ LIMITS = {
         "rows in a listing": "SERVICE_FAILING_MAX",
     },
     "The cluster": {
-        "voters": "CLUSTER_VOTERS_MAX",
+        "voters": "SERVICE_VOTERS_MAX",
         "members": "SERVICE_MEMBERS_MAX",
         "removed members": "DEPARTED_MAX",
         "networks in": "ACCEPTOR_NETWORKS_MAX",
@@ -321,40 +326,27 @@ class Interfaces(unittest.TestCase):
 
 
 class Errors(unittest.TestCase):
-    """Each row names its errno's codes in service/errors.c and net/kafka/codes.c, unless its situation has its own."""
-
-    def setUp(self):
-        self.table = {name: (http, int(grpc)) for name, http, grpc in
-                      re.findall(r"CODE\((\w+)\), (\d+), (\d+)", text("service/errors.c"))}
-        self.rows = [(heading, row[0].split(",")[0], row) for heading in ("Appends", "Everything else")
-                     for row in rows("errors", heading)]
-
-    def test_the_page_has_every_errno(self):
-        self.assertIn("EIO", self.table)
-        self.assertEqual(set(self.table) - set(re.findall(r"\w+", page("errors"))), set())
-
-    def test_the_codes_of_http_and_grpc(self):
-        statuses = {int(number): name for name, number in re.findall(r"STATUS_(\w+) = (\d+)", text("net/rpc/status.h"))}
-        own = {("Everything else", "EEXIST"): ("409", 6), ("Everything else", "EKEYREJECTED"): ("401", 16),
-               ("Everything else", "ENODATA"): ("0", 0)}
-        for heading, errno, row in self.rows:
-            http, grpc = own.get((heading, errno)) or self.table.get(errno, ("0", 0))
-            with self.subTest(section=heading, errno=errno):
-                self.assertEqual(row[1:3], ["" if http == "0" else http, f"`{statuses[grpc]}`" if grpc else ""])
+    def test_the_page_is_made_from_the_table(self):
+        self.assertEqual(page("errors"), errors.page(page("errors")), "run docs/errors.py")
 
     def test_the_codes_of_kafka(self):
         cases = re.findall(r"((?:\tcase E\w+:.*\n)+)\t\treturn KAFKA_(\w+);", text("net/kafka/codes.c"))
         codes = {errno: code for labels, code in cases for errno in re.findall(r"case (\w+)", labels)}
         # A Fetch past the end and a login have codes of their own, and so have the requests of net/kafka/admin/admin.c.
-        own = {"ENOENT": "OFFSET_OUT_OF_RANGE", "EKEYREJECTED": "SASL_AUTHENTICATION_FAILED",
-               "EINVAL": "INVALID_REQUEST",
-               **dict.fromkeys(("EPROTONOSUPPORT", "ENOTEMPTY", "EPERM"), "POLICY_VIOLATION")}
-        shown = [(heading, errno, row[3]) for heading, errno, row in self.rows if row[3]]
+        own = {"NO_RECORD_YET": "OFFSET_OUT_OF_RANGE", "NOT_AUTHENTICATED": "SASL_AUTHENTICATION_FAILED",
+               "INVALID_REQUEST": "INVALID_REQUEST",
+               **dict.fromkeys(("LOG_NOT_EMPTY", "NOT_ALLOWED"), "POLICY_VIOLATION")}
+        shown = [row for row in errors.refusals() if row.kafka]
         self.assertGreater(len(shown), 20)
-        for heading, errno, cell in shown:
-            with self.subTest(section=heading, errno=errno):
-                wanted = (codes if heading == "Appends" else codes | own)[errno]
-                self.assertEqual(cell.split(",")[0].removeprefix("KAFKA_"), wanted)
+        for row in shown:
+            with self.subTest(row.name):
+                self.assertEqual(row.kafka.removeprefix("KAFKA_"), own.get(row.name) or codes[row.errno])
+
+    def test_every_name_is_used(self):
+        code = "".join(text(path) for path in glob.glob("[a-s]*/**/*.[ch]", root_dir=ROOT, recursive=True)
+                       if not path.startswith("build"))
+        used = set(re.findall(r"REFUSAL_(\w+)", code))
+        self.assertEqual([row.name for row in errors.refusals() if not row.is_usual and row.name not in used], [])
 
 
 if __name__ == "__main__":

@@ -1,4 +1,4 @@
-/* The tables of commands, flags and errors. */
+/* The tables of commands and flags. */
 #include "service/readers/readers.h"
 
 #include <setjmp.h>
@@ -50,19 +50,6 @@ static void a_flag_is_found_by_its_name_and_has_a_bit_of_its_own(void **state)
 	assert_int_equal(service_reader_flags(&(struct service_reader){.keep = true}), 1);
 }
 
-static void an_error_is_found_by_its_number_and_by_its_whole_name(void **state)
-{
-	for (int error = 1; error < 4096; error++) {
-		const struct service_error *row = service_error(-error);
-		if (row->code == 0)
-			continue;
-		assert_string_equal(row->name, strerrorname_np(error));
-		assert_ptr_equal(service_error_named(row->name, strlen(row->name)), row);
-	}
-	assert_int_equal(service_error_named("ETIMEDOUT", 5)->code, -ETIME);
-	assert_int_equal(service_error_named("ETIMEDOUT", 6)->code, 0);
-}
-
 static void compression_is_switched_by_its_codec_or_by_yes_and_no(void **state)
 {
 	static const char *const words[] = {"none", "ZSTD", "no", "yes", "off", "On", "false", "true", "0", "1"};
@@ -81,7 +68,6 @@ int main(void)
 		cmocka_unit_test(every_kind_has_a_row_with_a_name_of_its_own),
 		cmocka_unit_test(a_command_request_carries_only_the_seven_released_kinds),
 		cmocka_unit_test(a_flag_is_found_by_its_name_and_has_a_bit_of_its_own),
-		cmocka_unit_test(an_error_is_found_by_its_number_and_by_its_whole_name),
 		cmocka_unit_test(compression_is_switched_by_its_codec_or_by_yes_and_no),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);

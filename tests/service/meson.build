@@ -14,6 +14,8 @@ test('service_budget', executable('service_budget_test', 'budget_test.c', includ
   dependencies: [service_dep, dependency('cmocka')]), suite: 'service')
 test('service_command', executable('service_command_test', 'command_test.c', include_directories: root,
   dependencies: [service_dep, dependency('cmocka')]), suite: 'service')
+test('service_audit', executable('service_audit_test', 'audit_test.c', include_directories: root, link_args: '-Wl,--wrap=service_log',
+  dependencies: [gate_dep, service_dep, observe_dep, dependency('cmocka')]), suite: 'service')
 test('service_attributes', executable('service_attributes_test', 'attributes_test.c', include_directories: root,
   dependencies: [service_dep, dependency('cmocka')]), suite: 'service')
 test('record_json', executable('record_json_test', 'record_json_test.c', include_directories: root,

@@ -42,7 +42,7 @@ static void draw_size(struct sim *sim)
 	unsigned drawn = sizes[world_between(world, 0, sizeof sizes / sizeof sizes[0] - 1)];
 	sim->node_count = sim->options.members != 0 ? sim->options.members : drawn;
 	sim->voters = world_chance(world, 700) ? sim->node_count : (unsigned)world_between(world, 1, sim->node_count);
-	sim->voters = sim->voters > CLUSTER_VOTERS_MAX ? CLUSTER_VOTERS_MAX : sim->voters;
+	sim->voters = sim->voters > SERVICE_VOTERS_MAX ? SERVICE_VOTERS_MAX : sim->voters;
 	sim->segment_size = LOG_SEGMENT_SIZE_MIN * (uint32_t)world_between(world, 1, 3);
 	sim->deadline_ms = (uint32_t)world_between(world, 1000, 6000);
 }

@@ -86,6 +86,7 @@ LAYERS = {
     "cmd/queue": {"cmd/tool"},
     "cmd/commands": {"cmd/append", "cmd/backup", "cmd/consume", "cmd/lock", "cmd/queue", "cmd/tool", "cmd/options",
                      "cmd/lifecycle"},
+    "cmd/report": {"cmd/commands/status.h", "cmd/tool", "cmd/options"},
 }
 # The main headers of sub-folders. Their paragraph "May use:" names the module's other sub-folders, or single files of
 # those, that the folder may include or call. The files at the top of a module may use, and be used by, all of them.
@@ -115,7 +116,7 @@ SECOND_DOORS = {
     f"{room}/{part}.h": f"{room}/{room.split('/')[-1]}.h"
     for room, parts in {
         "base/channel": "framing local",
-        "base/error": "advice",
+        "base/error": "advice refusal",
         "base/observe": "durations limit",
         "client": "keeper",
         "log": "blocks crc disk scrub space views",
@@ -203,7 +204,7 @@ def _room_include(path, target):
         layer, home = os.path.dirname(path), os.path.dirname(target)
         if layer in LAYERS and home != layer and LAYERS[layer].isdisjoint((home, target)):
             return f"{layer}/ may not depend on {target}"
-        if is_door(path) and not is_door(target):
+        if is_door(path) and not is_door(target) and not target.endswith(".def"):
             return f"a door includes no private header of its room, and {target} is one"
         return None
     if room == "tests":

@@ -60,12 +60,15 @@ folders = {
     'clog_bulk': 60,
     'clog_client': 180,
     'clog_logs': 120,
+    'clog_report': 180,
     'clog_usage': 120,
+    'clog_warnings': 120,
     'early_refusals': 120,
     'fleet': 300,
     'input': 120,
     'mistakes': 120,
     'local': 180,
+    'refusal_names': 180,
     'refusals': 120,
   },
   'daemon': {
@@ -185,6 +188,7 @@ folders = {
     'mount_mistakes': 120,
     'mount_pools': 240,
     'mount_service': 120,
+    'mount_warnings': 120,
     'mount_threads': 120,
     'odd_calls': 120,
     'odd_names': 120,
@@ -212,6 +216,7 @@ folders = {
     'grpc_work': 120,
     'http_leases': 120,
     'job_input': 120,
+    'job_reasons': 300,
     'jobs_network': 120,
     'jobs_outage': 300,
     'mount_jobs': 120,
@@ -267,7 +272,7 @@ longest = ['kill_under_load', 'full_disk', 'compaction_disks', 'mount_locks', 'k
 alone = ['trips', # each step waits until all its processes sleep, which takes long beside other tests
   'memory_full'] # a member must serve 7,000 connections within the deadline of an append
 # Keys, locks and jobs. clogd is the unit's user in these (lib/caller_setting.py), and root in the others.
-callers = ['callers', 'replacing', 'shell_habits', 'unseen_callers',
+callers = ['callers', 'mount_warnings', 'replacing', 'shell_habits', 'unseen_callers',
   'client_keys', 'http_keys', 'key_outages', 'key_requests', 'key_safety', 'key_versions', 'keys_closes', 'mount_keys', 'watched_keys',
   'key_freshness', 'key_sizes', 'random_keys',
   'clog_mount_locks', 'grpc_locks', 'lock_reach', 'lost_locks', 'mount_locks',

@@ -39,39 +39,16 @@ void http_admin_destroy(struct http_admin *admin)
 static void refuse(struct http_request *request, int status)
 {
 	const struct service_command *command = &request->admin->command;
-	char text[SERVICE_REASON_SIZE];
 	struct service_log log;
-	const char *const reason = service_log_reason(request->http->service, command, status, text);
-	if (status == -EEXIST)
-		http_answer_advice(request, 409, NULL, status, reason, "use the existing one or choose another name");
-	else if (status == -EMLINK && command->kind == SERVICE_CREATE_READER)
-		http_answer_advice(request, 507, NULL, status, reason, "remove a reader, then try again");
-	else if (status == -EBUSY &&
-	         (command->kind == SERVICE_REMOVE_LOG || http_route_needs_readers(request->target.route)))
-		http_answer_advice(request, 409, NULL, status, reason, "try again once it is no longer in use");
-	else if (status == -EPERM && command->kind == SERVICE_TRIM)
-		http_answer_advice(request, 403, NULL, status, reason, HTTP_TRIM_ADVICE);
-	else if (status == -ENOTEMPTY && service_log(request->http->service, command->log, &log) == 0 &&
-	         service_log_spares_keys(&log))
-		http_answer_advice(request, 409, NULL, status, reason,
-		                   "this request removes the whole log; for one key, DELETE its /keys/KEY. To lose all "
-		                   "keys for good, PUT false to /v1/logs/NAME/compact, then DELETE "
-		                   "/v1/logs/NAME/records?below=NEXT_OFFSET");
-	else if (status == -EPERM)
-		http_answer_advice(request, 403, NULL, status, reason,
-		                   "check the log's name in the path; the default log can only be trimmed, which "
-		                   "deletes its records for good");
-	else if (status == -EINVAL && command->kind == SERVICE_TRIM)
-		http_answer_error(request, status,
-		                  "cannot trim: the offset is past the end of the log; check the log's name in the "
-		                  "path, and its offsets with GET /v1/logs");
-	else if (status == -EINVAL && (command->kind == SERVICE_CREATE_READER || command->kind == SERVICE_MOVE_READER ||
-	                               command->kind == SERVICE_SKIP))
-		http_answer_advice(
-			request, 400, NULL, status, reason,
-			"check the log's name in the path, and choose an offset in the range that GET /v1/logs shows");
+	if (status == -ENOTEMPTY && service_log(request->http->service, command->log, &log) == 0 &&
+	    service_log_spares_keys(&log))
+		HTTP_ERROR(
+			request, status,
+			.advice = "this request removes the whole log; for one key, DELETE its /keys/KEY. To lose all "
+				  "keys for good, PUT false to /v1/logs/NAME/compact, then DELETE "
+				  "/v1/logs/NAME/records?below=NEXT_OFFSET");
 	else
-		http_answer_error(request, status, reason);
+		http_answer_failure(request, command, status);
 }
 
 /* Begins an answer. If the request is about one partition of a topic, its first field is a note that says so. */
@@ -164,11 +141,6 @@ static void answer(struct http_request *request, int status)
 {
 	const struct service_command *const command = &request->admin->command;
 
-	if (status == -ENOSPC) {
-		http_answer_advice(request, 507, NULL, status, service_full_sentence(request->http->service, command),
-		                   "free up space, then try again");
-		return;
-	}
 	if (status != 0) {
 		refuse(request, status);
 		return;
@@ -233,7 +205,8 @@ ssize_t http_admin_settings(struct http_request *request, const char *key, struc
 	size_t found = 0;
 	service_state(request->http->service, &state);
 	if (!state.settings_known) {
-		http_answer_error(request, -EAGAIN, "this member has not received the cluster's settings yet");
+		http_answer_refusal(request, REFUSAL_NOT_READY,
+		                    "this member has not received the cluster's settings yet");
 		return -EAGAIN;
 	}
 	const size_t count = service_settings(request->http->service, all, SERVICE_SETTINGS_MAX);
@@ -250,8 +223,7 @@ static void tell_acl(struct http_request *request)
 	if (count < 0)
 		return;
 	if (count == 0 || strcmp(setting.key, AUTH_ACL_KEY) != 0) {
-		http_answer_advice(request, 404, NULL, -ENOENT, "the cluster has no access list",
-		                   "to create one, PUT it to /v1/acl");
+		http_answer_refusal(request, REFUSAL_NO_ACL, NULL);
 		return;
 	}
 	char *text = malloc(setting.size);

@@ -17,15 +17,12 @@ static void stop_waiting(struct http_request *request)
 
 static void refuse(struct http_request *request, int status)
 {
-	char text[SERVICE_REASON_SIZE];
 	stop_waiting(request);
 	if (status == -ENOSPC)
-		http_answer_advice(request, 507, NULL, status,
-		                   "cannot compact the log: not enough disk space to rewrite the remaining records",
-		                   "free up disk space, then try again");
-	else
 		http_answer_error(request, status,
-		                  service_log_reason(request->http->service, &request->admin->command, status, text));
+		                  "cannot compact the log: not enough disk space to rewrite the remaining records");
+	else
+		http_answer_failure(request, &request->admin->command, status);
 }
 
 /* Answers 200 if compaction has finished, or 202 if the wait has ended first. Returns whether it has answered. */

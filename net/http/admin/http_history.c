@@ -98,8 +98,8 @@ void http_history_run(struct http_request *request)
 {
 	uint64_t records[HTTP_SAMPLES_MAX] = {0};
 	if (count_records(request, records) != 0) {
-		http_answer_advice(request, 404, NULL, -ENOENT, "no such log or topic on this member",
-		                   "list the logs with GET /v1/logs");
+		HTTP_ERROR(request, .refusal = REFUSAL_NO_SUCH_LOG, .sentence = "no such log or topic on this member",
+		           .advice = "list the logs with GET /v1/logs");
 		return;
 	}
 	struct json_out json = json_out_begin();

@@ -112,8 +112,7 @@ static void make(struct http_request *request, const struct auth_token *token)
 	if (found < 0)
 		return;
 	if (found > 0) {
-		http_answer_advice(request, 409, NULL, -EEXIST, "a token with that name already exists",
-		                   "delete it first or choose another name");
+		http_answer_refusal(request, REFUSAL_TOKEN_EXISTS, NULL);
 		return;
 	}
 	admin->command.set.key = admin->key;
@@ -152,7 +151,7 @@ void http_tokens_remove(struct http_request *request)
 	if (found < 0)
 		return;
 	if (found == 0) {
-		http_answer_advice(request, 404, NULL, -ENOENT, "no such token", "list the tokens with GET /v1/tokens");
+		http_answer_refusal(request, REFUSAL_NO_SUCH_TOKEN, NULL);
 		return;
 	}
 	admin->command.set.key = admin->key;

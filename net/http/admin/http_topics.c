@@ -39,22 +39,18 @@ static int take_body(struct http_request *request, struct service_topic_request 
 static void give(struct http_request *request, struct topic_answer *answer)
 {
 	const int code = answer->error.code;
-	const char *const advice = code == -ENOENT
-	                                   ? "list the topics with GET /v1/topics or the groups with GET /v1/groups"
-	                           : code == -EBUSY        ? "try again once it is no longer in use"
-	                           : code == -ENOTEMPTY    ? "check the path; to delete all of the topic's records for "
-	                                                     "good, stop its writers and add ?force=true"
-	                           : code == -EPERM        ? HTTP_TRIM_ADVICE
-	                           : code == -EMSGSIZE     ? "request fewer items with ?limit="
-	                           : service_unknown(code) ? "try again; this request is safe to repeat"
-	                           : code == -EHOSTUNREACH ? "try again; this request is safe to repeat"
-	                                                   : NULL;
+	const char *advice = NULL;
+	if (code == -ENOTEMPTY)
+		advice = "check the path; to delete all of the topic's records for good, stop its writers and add "
+			 "?force=true";
+	else if (code == -EMSGSIZE)
+		advice = "request fewer items with ?limit=";
+	else if (service_unknown(code) || code == -EHOSTUNREACH)
+		advice = "try again; this request is safe to repeat";
 	if (code == 0)
 		http_answer(request, 200, "application/json", NULL, answer->json, answer->size);
-	else if (advice != NULL)
-		http_answer_advice(request, http_status_of(code)->http, NULL, code, answer->error.text, advice);
 	else
-		http_answer_error(request, code, answer->error.text);
+		HTTP_ERROR(request, code, answer->error.refusal, answer->error.text, advice);
 }
 
 static void changed(struct topic_answer *answer, void *arg)

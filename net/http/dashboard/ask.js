@@ -18,10 +18,11 @@ function announce(id, text) {
 
 // An error response from a member or a proxy.
 class Refusal extends Error {
-  constructor(status, code, text) {
+  constructor(status, code, text, refusal) {
     super(text);
     this.status = status;
     this.code = code;
+    this.refusal = refusal;  // the cause's name
   }
 }
 
@@ -31,7 +32,8 @@ async function refusal(answer) {
   try { told = JSON.parse(text).error ?? told; } catch { /* it is no JSON, or empty */ }
   const advice = answer.status === 401 ? 'enter a valid token above, or use a client certificate' : told.advice;
   const message = `${told.message || answer.statusText || 'the request was refused'} (${answer.status})`;
-  return new Refusal(answer.status, told.code, [message, advice].filter(Boolean).map(sentence).join(' '));
+  return new Refusal(answer.status, told.code, [message, advice].filter(Boolean).map(sentence).join(' '),
+    answer.headers.get('Clog-Refusal'));
 }
 
 async function ask(path, signal, {method = 'GET', accept = '*/*', json, text, headers: more} = {}) {

@@ -30,7 +30,7 @@ function showLetterLog() {
     ` of the reader${readers.length > 1 ? 's' : ''} `,
     ...readers.slice(0, named).flatMap((row, i) => [i ? ', ' : '', readerLink(row)]),
     readers.length > named ? ` and ${readers.length - named} more` : '',
-    '. To retry the jobs, open their reader and redrive them.');
+    '. To retry the jobs, open their reader and redrive them, or open one record.');
   at('letter-log').hidden = !readers.length;
   if (at('letter-log').textContent !== line.textContent) at('letter-log').replaceChildren(...line.childNodes);
 }
@@ -45,12 +45,15 @@ function letterOf(headers = []) {
   return letter.log && letter.reader ? letter : null;
 }
 
-// The mark of a dead letter, its reason and its origin. highlight turns the reason into the parts to show.
-function letterNote({log, reader, offset, attempts, reason}, highlight = text => [text]) {
+// The mark of the dead letter at the offset `place`, its reason and its origin. highlight turns the reason into the parts to show.
+function letterNote(place, {log, reader, offset, attempts, reason}, highlight = text => [text]) {
   const isNumber = text => /^\d{1,19}$/.test(text);
   const origin = element('span', {className: 'soft'}, 'from ', readerLink({log, reader}));
   if (isNumber(offset) && isLogName(log)) origin.append(', ', element('a', {href: address(log, offset)}, 'record ' + offset));
   if (isNumber(attempts)) origin.append(`, after ${count(Number(attempts), 'attempt')}`);
-  return element('div', {className: 'letter'}, element('strong', {className: 'bad'}, 'dead letter'), ' ',
+  const mark = element('strong', {}), note = element('div', {className: 'letter'}, mark, ' ',
     reason ? element('bdi', {}, ...highlight(reason)) : aside('no reason given'), ' ', origin);
+  if (place !== undefined) mark.dataset.offset = place;
+  markLetters(note);
+  return note;
 }

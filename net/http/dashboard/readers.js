@@ -35,6 +35,7 @@ function watchReaders(signal) {
   showOwnTopic(null, null);
   forgetKeys();
   letterLogs = new Map();
+  settled = null;
   showLetterLog();
   if (logName === null) return;
   showRetention();
@@ -45,6 +46,7 @@ function watchReaders(signal) {
     showCompaction(log);
     letterLogs = await findLetterLogs(limit);
     showLetterLog();
+    await findSettled(limit);
     await findReaders(limit).finally(() => findKeys(limit).then(() => findLocks(limit)));
     return READERS_MS;
   }, error => {

@@ -1,7 +1,7 @@
 // One record, by its offset: the page's address has it (#offset=42), so that it can be shared.
 const PART = 65536;  // bytes, or characters of JSON, that are shown; a download has all
 let opening = new AbortController();
-let record = null;   // {offset, bytes} of the one that is shown
+let record = null;   // {offset, bytes, letter} of the one that is shown
 let chosen = null;   // the form in which records are shown; null: what suits each
 
 // Pretty-prints JSON text. Unlike JSON.stringify, it keeps numbers and names exactly as they were written.
@@ -81,7 +81,10 @@ function partsOf(value) {
 
 function showAttributes({key, headers = [], producer_time: time}) {
   const cell = (tag, ...parts) => element(tag, {}, ...parts), letter = letterOf(headers);
-  at('record-letter').replaceChildren(letter ? letterNote(letter) : '');
+  at('record-letter').replaceChildren(letter ? letterNote(record.offset, letter) : '');
+  record.letter = letter;
+  announce('letter-acted', '');
+  markLetters();
   at('record-key').parentNode.hidden = key === undefined;
   at('record-key').replaceChildren(...partsOf(key));
   at('record-produced').parentNode.hidden = !time;

@@ -56,7 +56,7 @@ function item({offset, time, key, text, isNull, letter}, log) {
   const value = element('div', {className: 'value'});
   if (key !== undefined)
     value.append(element('bdi', {className: 'record-key', title: 'Key'}, ...key ? marked(key) : [aside('empty key')]), ' ');
-  value.append(element('span', {}, ...isNull ? [aside('null')] : marked(text)), letter ? letterNote(letter, marked) : '');
+  value.append(element('span', {}, ...isNull ? [aside('null')] : marked(text)), letter ? letterNote(log ? undefined : offset, letter, marked) : '');
   return element('li', {}, ...log ? [element('span', {className: 'soft of-several'}, `partition ${log.partition}`)] : [], link,
     element('span', {className: 'soft'}, time ? dayAndClock(new Date(time)) : ''), value);
 }

@@ -2,9 +2,6 @@
 #include "net/http/protocol/protocol.h"
 
 #include "base/observe/observe.h"
-#include "base/parse/parse.h"
-#include "net/http/http_hint.h"
-#include "net/http/protocol/http_status.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -181,72 +178,9 @@ void http_answer_json_with(struct http_request *request, int status, const char 
 		http_answer_break(request);
 }
 
-/* Shippers rarely show an answer to anybody. Denials and outages have events of their own. */
-static void report_lines(const struct http_request *request, int status, const char *sentence)
-{
-	struct http *http = request->http;
-	const bool lasts = status == 400 || status == 404 || status == 410 || status == 413 || status == 415 ||
-	                   status == 507;
-	if (!lasts || request->target.route->body != HTTP_BODY_LINES ||
-	    !observe_limit_allows(&http->lines_limit, uv_now(http->loop), HTTP_WARNING_MS))
-		return;
-	observe_event(OBSERVE_WARNING, "lines_refused", OBSERVE_TEXT("log", http_request_log(request)),
-	              OBSERVE_TEXT("address", request->caller.address), OBSERVE_NUMBER("status", status),
-	              OBSERVE_TEXT("reason", sentence));
-}
-
 void http_answer_json(struct http_request *request, int status, const char *headers, struct json_out *json)
 {
 	http_answer_json_with(request, status, headers, json, "\n");
-}
-
-void http_answer_advice(struct http_request *request, int status, const char *headers, int code, const char *sentence,
-                        const char *advice)
-{
-	const struct service_error *known = http_status_of(code);
-	struct json_out json = json_out_begin();
-	size_t size;
-	char hint[HTTP_HINT_SIZE];
-	/* The table's advice for ENOENT is about a record, so it does not fit another sentence. */
-	if (advice == NULL && (code == -EINVAL || (code == -ENOENT && sentence != NULL)) &&
-	    request->target.route != &http_route_none)
-		advice = http_hint_usage(&request->target, hint);
-	if (advice == NULL)
-		advice = known->advice;
-	report_lines(request, status, sentence != NULL ? sentence : known->message);
-	/* The sentence may have bytes of the request in it: what is not UTF-8 is left out. */
-	const bool has_sentence = sentence != NULL && parse_is_utf8(sentence, strlen(sentence));
-	json_out_object(&json, "error");
-	json_out_string(&json, "code", known->name);
-	json_out_string(&json, "message", has_sentence ? sentence : known->message);
-	json_out_string(&json, "advice", advice);
-	json_out_bool(&json, "unknown", service_unknown(code));
-	char *body = json_out_finish(&json, "", &size);
-	if (body == NULL)
-		http_answer_break(request);
-	else
-		http_answer(request, status, "application/json", headers, body, size);
-}
-
-void http_answer_refusal(struct http_request *request, int status, const char *headers, int code, const char *sentence)
-{
-	http_answer_advice(request, status, headers, code, sentence, NULL);
-}
-
-void http_answer_error(struct http_request *request, int code, const char *sentence)
-{
-	const struct service_error *known = http_status_of(code);
-	const char *headers = known->http == 503 && !service_unknown(code) ? "Retry-After: 1\r\n"
-	                      : known->http == 401 ? "WWW-Authenticate: Bearer realm=\"clog\"\r\n"
-	                                           : NULL;
-	char reason[POOL_REASON_SIZE], cause[SERVICE_HEALTH_SIZE];
-	if (sentence == NULL)
-		sentence = gate_limit(&request->caller, code, reason);
-	if (sentence == NULL)
-		sentence = gate_space_refusal(&request->caller, code, request->log, cause);
-	if (code == -EMSGSIZE && http_target_appends(&request->target, request->method))
-		observe_refused_appends(code, 1);
-	http_answer_refusal(request, known->http, headers, code, sentence);
 }
 
 bool http_answer_condition(struct http_request *request, const struct http_state *state, const char *headers)
@@ -260,10 +194,7 @@ bool http_answer_condition(struct http_request *request, const struct http_state
 	if (status == 304)
 		http_answer(request, status, NULL, headers, NULL, 0);
 	else if (status != 0)
-		http_answer_advice(
-			request, status, NULL, -EINVAL,
-			"precondition failed: the If-Match, If-None-Match or If-Unmodified-Since condition is not met",
-			"GET the current state, then decide whether to try again");
+		http_answer_refusal(request, REFUSAL_PRECONDITION_FAILED, NULL);
 	return status == 0;
 }
 

@@ -5,9 +5,9 @@
 #include "service/errors.h"
 
 /* Gives what to say of a negative errno; of one that no service gives, -EIO's. Static. */
-static inline const struct service_error *http_status_of(int code)
+static inline const struct refusal_row *http_status_of(int code)
 {
-	return service_error(service_error(code)->http != 0 ? code : -EIO);
+	return refusal_of(refusal_of(code)->http != 0 ? code : -EIO);
 }
 
 /* The errno for a request whose lookup failed. Only the lookup's outcome is unknown: the request has not begun. */

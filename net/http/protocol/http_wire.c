@@ -111,8 +111,8 @@ static void lose(struct http_request *request, int status, int code, const char 
 	request->lost = true;
 	request->deadline_ms = 0;
 	if (!request->answered)
-		http_answer_advice(request, status, NULL, code, sentence,
-		                   status == 431 ? "send fewer or shorter headers" : NULL);
+		HTTP_ERROR(request, code, .sentence = sentence, .status = status,
+		           .advice = status == 431 ? "send fewer or shorter headers" : NULL);
 }
 
 static void begin(struct http_request *request, struct http_lines *lines)
@@ -421,7 +421,7 @@ static void on_refused(void *arg, enum observe_refusal refusal, const char *reas
 	const struct acceptor_client *client = &connection->client;
 	struct http_request *request = connection->queued ? http_request_create(connection) : NULL;
 	if (request != NULL) {
-		http_answer_error(request, -EAGAIN, reason);
+		http_answer_refusal(request, REFUSAL_LIMIT_REACHED, reason);
 		write_some(connection);
 	}
 	if ((refusal == OBSERVE_UNTRUSTED || refusal == OBSERVE_MALFORMED) && acceptor_may_report(client->acceptor))

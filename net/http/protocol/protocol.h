@@ -1,5 +1,5 @@
 /* net/http/protocol/ speaks HTTP/1.1: connections (http_wire.c), parsing requests (http_parse.c), writing answers
- * (http_answer.c, http_status.h), conditions, origins, gzip and WebSockets.
+ * (http_answer.c, http_error.c, http_status.h), conditions, origins, gzip and WebSockets.
  *
  * May use: records/records.h and records/http_tail.c, because a connection starts its tail and keeps it alive. */
 #ifndef CLOG_NET_HTTP_PROTOCOL_PROTOCOL_H
@@ -64,13 +64,6 @@ void http_answer_json(struct http_request *request, int status, const char *head
 /* The same with another ending than a newline. Some routes were released without any. */
 void http_answer_json_with(struct http_request *request, int status, const char *headers, struct json_out *json,
                            const char *ending);
-/* Answers with the error for a negative errno. If `sentence` is NULL, uses gate_limit's or the errno's default. */
-void http_answer_error(struct http_request *request, int code, const char *sentence);
-/* Like http_answer_error, but with the given HTTP status and extra headers. */
-void http_answer_refusal(struct http_request *request, int status, const char *headers, int code, const char *sentence);
-/* Like http_answer_refusal, but `advice` replaces the errno's default advice unless it is NULL. */
-void http_answer_advice(struct http_request *request, int status, const char *headers, int code, const char *sentence,
-                        const char *advice);
 /* Returns whether the request's conditional headers let it proceed. If not, answers 304 with `headers`, or 412. */
 bool http_answer_condition(struct http_request *request, const struct http_state *state, const char *headers);
 /* Starts a streamed answer of unknown length. `more` is called whenever more of the body is needed. */
@@ -84,5 +77,29 @@ void http_answer_finish(struct http_request *request);
 void http_answer_break(struct http_request *request);
 /* Whether the request's Accept header lists this content type. */
 bool http_answer_wanted(const struct http_request *request, const char *type);
+
+/* ---- http_error.c ---- */
+
+/* An error always has a name, for the header Clog-Refusal. Its status and advice come from base/error/refusals.def. */
+
+/* For a negative errno. If `sentence` is NULL, gate_explain finds the cause; else it words the errno's usual one. */
+void http_answer_error(struct http_request *request, int code, const char *sentence);
+/* For a named cause. If `sentence` is NULL, uses the table's. */
+void http_answer_refusal(struct http_request *request, enum refusal refusal, const char *sentence);
+void http_answer_cause(struct http_request *request, const struct clog_error *cause);
+/* For a command that has failed with that status. */
+void http_answer_failure(struct http_request *request, const struct service_command *command, int status);
+
+/* An error in full. Fields that are zero get what the table has for the code or the refusal; set one of those two. */
+struct http_error {
+	int code;
+	enum refusal refusal;
+	const char *sentence;
+	const char *advice;
+	int status;
+	const char *headers; /* extra lines that each end in CRLF */
+};
+void http_error_send(struct http_request *request, struct http_error error);
+#define HTTP_ERROR(request, ...) http_error_send(request, (struct http_error){__VA_ARGS__})
 
 #endif

@@ -44,18 +44,26 @@ static void destroy(struct http_consumer *consumer)
 
 /* ---- Answering ---- */
 
+#define EXPIRED                                                                                                        \
+	"Clog-Warning: the receipt has acknowledged nothing, because its lease had ended or the reader was moved; a "  \
+	"slow consumer needs a longer ?lease=\r\n"
+
+/* The header line for a request whose receipt is from an earlier grant of the reader; else "". */
+static const char *warn_of_receipt(const struct http_consumer *consumer)
+{
+	const struct http_receipt *const receipt = &consumer->request->target.receipt;
+	return receipt->token != 0 && receipt->grant != consumer->hold.grant ? EXPIRED : "";
+}
+
 static void refuse(struct http_request *request, int status)
 {
 	if (status == -EIDRM)
-		http_answer_advice(request, 410, NULL, status, "the reader was removed",
-		                   "create the reader again if you need it, then repeat the request without a receipt");
+		http_answer_refusal(request, REFUSAL_READER_REMOVED, NULL);
 	else if (status == -EBUSY)
-		http_answer_advice(request, 409, NULL, status, "the reader is in use by another consumer",
-		                   "try again later; the reader becomes available when the other consumer stops");
+		http_answer_refusal(request, REFUSAL_READER_IN_USE, NULL);
 	else if (status == -ETIMEDOUT)
-		http_answer_advice(request, 504, NULL, status,
-		                   "timed out waiting for the acknowledgement to be committed",
-		                   "try again with the same receipt");
+		HTTP_ERROR(request, status, .sentence = "timed out waiting for the acknowledgement to be committed",
+		           .advice = "try again with the same receipt");
 	else
 		http_answer_error(request, status, NULL);
 }
@@ -100,7 +108,7 @@ static void deliver(struct http_consumer *consumer, const struct service_log *lo
 	struct service_hold *hold = &consumer->hold;
 	const uint64_t limit = request->target.has_limit ? request->target.limit : 1;
 	const bool ready = first < end;
-	char receipt[HTTP_RECEIPT_SIZE], headers[HTTP_RECEIPT_SIZE + 192];
+	char receipt[HTTP_RECEIPT_SIZE], headers[HTTP_RECEIPT_SIZE + 192 + sizeof EXPIRED];
 	if (!ready || first >= log->first_offset) {
 		service_cursor_drop(&request->cursor); /* the reader may have moved since a fetch of kept records */
 		http_pieces_start(request, first);
@@ -115,9 +123,9 @@ static void deliver(struct http_consumer *consumer, const struct service_log *lo
 	consumer->busy = ready;
 	service_hold_busy(consumer->http->service, hold, ready);
 	http_receipt_encode(&(struct http_receipt){hold->reader, hold->token, hold->grant, request->end}, receipt);
-	const size_t size = (size_t)snprintf(headers, sizeof headers,
-	                                     "Clog-Receipt: %s\r\nClog-Trimmed: %" PRIu64 "\r\n", receipt,
-	                                     MAX(service_log_start(log), hold->offset) - hold->offset);
+	const size_t size = (size_t)snprintf(
+		headers, sizeof headers, "Clog-Receipt: %s\r\nClog-Trimmed: %" PRIu64 "\r\n%s", receipt,
+		MAX(service_log_start(log), hold->offset) - hold->offset, warn_of_receipt(consumer));
 	const char *const wait = ready ? service_early_for_hold(consumer->http->service, hold, NULL, 0) : NULL;
 	if (wait != NULL)
 		snprintf(headers + size, sizeof headers - size, "Clog-Warning: " SERVICE_EARLY_FORMAT "\r\n", wait);
@@ -149,7 +157,7 @@ static void release(struct http_consumer *consumer)
 	struct json_out json = json_out_begin();
 	consumer->stay = false;
 	json_out_number(&json, "offset", consumer->hold.offset);
-	http_answer_json(consumer->request, 200, NULL, &json);
+	http_answer_json(consumer->request, 200, warn_of_receipt(consumer), &json);
 }
 
 /* Answers a waiting request if records are ready, its release has been committed, or its wait has ended. */
@@ -273,10 +281,9 @@ void http_consumer_run(struct http_request *request)
 			request, -EINVAL,
 			"missing query parameter 'ack': pass the Clog-Receipt header of the previous response");
 	else if (receipt->token != 0 && receipt->reader != reader)
-		http_answer_advice(request, 410, NULL, -EIDRM,
-		                   "cannot acknowledge the records: the receipt was issued for a different or removed "
-		                   "reader",
-		                   "repeat the request without a receipt");
+		http_answer_refusal(
+			request, REFUSAL_FOREIGN_RECEIPT,
+			"cannot acknowledge the records: the receipt was issued for a different or removed reader");
 	else if (receipt->offset > log->next_offset &&
 	         service_token_proof(request->http->service, reader, receipt->token) == SERVICE_PROOF_FULL)
 		http_answer_error(request, -EINVAL, "invalid receipt: it refers to records past the end of the log");

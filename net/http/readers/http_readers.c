@@ -100,13 +100,11 @@ void http_readers_flag(struct http_request *request)
 /* Returns whether the command succeeded and the client still waits. If not, frees the request or sends the error. */
 static bool has_rows(struct http_request *request, const struct service_command *command)
 {
-	char reason[SERVICE_REASON_SIZE];
 	if (!http_request_answered(request))
 		return false;
 	if (command->status == 0)
 		return true;
-	const int status = http_status_of_lookup(command->status);
-	http_answer_error(request, status, service_log_reason(request->http->service, command, status, reason));
+	http_answer_failure(request, command, http_status_of_lookup(command->status));
 	return false;
 }
 
@@ -244,9 +242,6 @@ static bool take_delivery(struct http_request *request, struct service_command *
 		http_answer_warn(request, err.text);
 	if (name[0] != '\0')
 		rc = gate_dead_letter(&request->caller, name, &delivery->dead_letter);
-	if (rc == -ENOENT)
-		http_answer_advice(request, 404, NULL, rc, request->caller.refusal,
-		                   "create the log first, with PUT /v1/logs/NAME");
 	return http_allow_verdict(request, rc);
 }
 
@@ -268,8 +263,7 @@ static void serve(struct http_request *request)
 	const bool exists = target->route->scope != HTTP_SCOPE_READER ||
 	                    service_reader_find(service, request->log, target->name, &admin->reader) == 0;
 	if (!exists && !target->route->creates) {
-		http_answer_advice(request, 404, NULL, -ENOENT, "no such reader in this log",
-		                   "create it with PUT /v1/logs/LOG/readers/NAME");
+		http_answer_refusal(request, REFUSAL_NO_SUCH_READER, NULL);
 		return;
 	}
 	if (http_answer_condition(request, &(struct http_state){.exists = exists}, NULL))

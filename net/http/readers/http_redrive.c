@@ -15,12 +15,12 @@ static void answer(struct http_request *request, int status)
 {
 	struct service *service = request->http->service;
 	const struct http_admin *admin = request->admin;
-	char reason[SERVICE_REASON_SIZE];
+	struct clog_error cause;
 	if (status != 0) {
-		http_answer_advice(request, http_status_of(status)->http, NULL, status,
-		                   service_log_reason(service, &admin->command, status, reason),
-		                   "some dead letters may already have been requeued; it is safe to try again, as none "
-		                   "will be requeued twice");
+		service_explain(service, &admin->command, status, &cause);
+		HTTP_ERROR(request, status, cause.refusal, cause.text,
+		           "some dead letters may already have been requeued; it is safe to try again, as none will be "
+		           "requeued twice");
 		return;
 	}
 	struct json_out json = {0};

@@ -55,24 +55,20 @@ static void answer(struct http_request *request, int status)
 	if (status == 0 || status == -ENODATA)
 		http_answer(request, 204, NULL, NULL, NULL, 0);
 	else if (status == -ECANCELED)
-		http_answer_advice(
-			request, 409, NULL, -EBUSY,
-			"this worker no longer holds the job: its lease expired, or a result was already reported",
-			"take the next job; this one will be redelivered if it is still unfinished");
+		http_answer_refusal(request, REFUSAL_JOB_LOST, NULL);
 	else if (status == -EIDRM)
-		http_answer_advice(request, 410, NULL, status, "the reader was removed",
-		                   "create the reader again if you need it");
+		http_answer_refusal(request, REFUSAL_READER_REMOVED, NULL);
 	else if (status == -ETIMEDOUT)
-		http_answer_advice(request, 504, NULL, status,
-		                   "the outcome is unknown: timed out waiting for the job's result to be committed",
-		                   "take the next job; this one will be redelivered if it is still unfinished");
+		HTTP_ERROR(request, status,
+		           .sentence = "the outcome is unknown: timed out waiting for the job's result to be committed",
+		           .advice = "take the next job; this one will be redelivered if it is still unfinished");
 	else if (puts_off && (status == -ENOSPC || status == -EPROTONOSUPPORT))
-		http_answer_advice(request, service_error(status)->http, NULL, status,
-		                   status == -ENOSPC
-		                           ? "cannot postpone the job: not enough space to save the delay"
-		                           : "cannot postpone the job: a member is unreachable or is running an older "
-		                             "version of clog",
-		                   "take the next job; this one will be redelivered, possibly earlier than requested");
+		HTTP_ERROR(
+			request, status,
+			.sentence = status == -ENOSPC ? "cannot postpone the job: not enough space to save the delay"
+		                                      : "cannot postpone the job: a member is unreachable or is "
+		                                        "running an older version of clog",
+			.advice = "take the next job; this one will be redelivered, possibly earlier than requested");
 	else
 		http_answer_error(request, status, NULL);
 }
@@ -232,9 +228,7 @@ void http_worker_run(struct http_request *request)
 		                  "missing or invalid query parameter 'receipt': pass the Clog-Receipt header that "
 		                  "/take returned");
 	else if (!takes && receipt->reader != reader->id)
-		http_answer_advice(request, 410, NULL, -EIDRM,
-		                   "invalid receipt: it was issued for a different or removed reader",
-		                   "take the next job");
+		http_answer_refusal(request, REFUSAL_FOREIGN_RECEIPT, NULL);
 	else if (http_allow_verdict(request, gate_take(&request->caller, http_request_log(request))))
 		rc = create(request, reader, words > 0 ? &word : NULL);
 	if (rc != 0)

@@ -84,10 +84,9 @@ static void appended(struct service_append *append, void *arg)
 	if (append->status == 0)
 		tell(request, append);
 	else if (request->id != NULL && service_unknown(append->status))
-		http_answer_advice(
-			request, http_status_of(append->status)->http, NULL, append->status,
-			http_status_of(append->status)->message,
-			"send the same request again now, to any member; its Idempotency-Key prevents a duplicate");
+		HTTP_ERROR(request, append->status,
+		           .advice = "send the same request again now, to any member; its Idempotency-Key prevents a "
+		                     "duplicate");
 	else
 		http_answer_error(request, append->status, NULL);
 }
@@ -109,7 +108,7 @@ static void start(struct http_request *request, const struct service_batch *batc
 	}
 	end_span(request, &request->append, &span, rc);
 	if (http_request_answered(request))
-		http_answer_error(request, rc, service_reason(request->http->service, rc));
+		http_answer_error(request, rc, NULL);
 }
 
 /* The body is the value, and the request's headers have given the attributes. */
@@ -149,10 +148,11 @@ static void decoded(struct http_request *request, const struct http_decoded *bod
 	else if (!http_request_answered(request))
 		return;
 	else if (body->status == -EMEDIUMTYPE)
-		http_answer_refusal(request, 415, "Accept-Encoding: gzip, identity\r\n", -EINVAL, body->sentence);
+		HTTP_ERROR(request, -EINVAL, .sentence = body->sentence, .status = 415,
+		           .headers = "Accept-Encoding: gzip, identity\r\n");
 	else if (body->status == -EINVAL && body->records != NULL && request->target.route->body != HTTP_BODY_LINES)
-		http_answer_advice(request, 400, NULL, body->status, body->sentence,
-		                   "this path expects base64-encoded records; " OWN_JSON);
+		HTTP_ERROR(request, body->status, .sentence = body->sentence,
+		           .advice = "this path expects base64-encoded records; " OWN_JSON);
 	else
 		http_answer_error(request, body->status, body->sentence);
 }

@@ -59,7 +59,7 @@ static int take_headers(struct service_attributes *attributes, const char *list,
 			                      "invalid Clog-Headers header: expected NAME=VALUE,...; write a comma as "
 			                      "%%2C and a percent sign as %%25");
 		if (service_attributes_add(attributes, name, value) != 0)
-			return clog_error_set(err, -E2BIG, SERVICE_ATTRIBUTES_TOO_LARGE);
+			return clog_error_refuse(err, REFUSAL_HEADERS_TOO_LARGE);
 	}
 	return 0;
 }

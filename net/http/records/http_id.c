@@ -23,7 +23,8 @@ int http_id_take(struct http_request *request, const struct http_lines *lines, s
 	else if (request->expected != SERVICE_ANYWHERE)
 		request->id_warning = "Idempotency-Key was ignored, because the request has a Clog-Expected-Offset";
 	else if (state.id_window_ms == 0)
-		request->id_warning = IGNORED SERVICE_IDS_OFF;
+		request->id_warning = IGNORED
+			"append ids are off in this cluster; an administrator turns them on with 'clog ids on'";
 	if (request->id_warning != NULL)
 		return 0;
 	/* The standard has the id in quotes, but most clients send it bare. */

@@ -113,11 +113,9 @@ static const char *tag_of(const struct http_request *request, uint64_t version, 
 static void refuse(struct http_request *request, int status)
 {
 	if (status == -ENOENT)
-		http_answer_advice(request, 404, NULL, status, service_key_reason(status),
-		                   "list the keys with GET /v1/logs/NAME/keys, or set this one with PUT");
+		http_answer_refusal(request, REFUSAL_NO_SUCH_KEY, NULL);
 	else
-		http_answer_error(request, status,
-		                  reads(request) ? NULL : service_reason(request->http->service, status));
+		http_answer_error(request, status, NULL);
 }
 
 /* Answers with the key's value. There is no Last-Modified, because a value may change twice within a second. */
@@ -281,15 +279,14 @@ static void refuse_condition(struct http_request *request, uint64_t version)
 {
 	char tag[TAG_SIZE], headers[TAG_SIZE + 64], sentence[TAG_SIZE + 96];
 	if (version == SERVICE_VERSION_NONE) {
-		http_answer_advice(request, 412, NULL, -ENOENT, "precondition failed: no such key",
-		                   "create it with If-None-Match: *");
+		HTTP_ERROR(request, .refusal = REFUSAL_NO_SUCH_KEY, .sentence = "precondition failed: no such key",
+		           .advice = "create it with If-None-Match: *", .status = 412);
 		return;
 	}
 	snprintf(headers, sizeof headers, "ETag: %s\r\nClog-Offset: %" PRIu64 "\r\n",
 	         tag_of(request, version, false, tag), version);
 	snprintf(sentence, sizeof sentence, "precondition failed: the key exists and its ETag is %s", tag);
-	http_answer_advice(request, 412, headers, -EEXIST, sentence,
-	                   "GET the key's current value, then decide whether to try again");
+	HTTP_ERROR(request, .refusal = REFUSAL_VERSION_MISMATCH, .sentence = sentence, .headers = headers);
 }
 
 /* Starts the change if the key's looked-up version allows it. Before refusing, it checks with a fresh lookup. */
@@ -307,10 +304,7 @@ static void judge(struct http_request *request, uint64_t version, uint32_t size)
 			refuse_condition(request, version);
 	} else if (!request->target.replace && keys->change.status == -EEXIST && keys->change.version == version) {
 		/* The old key has not changed, so -EEXIST must have been about the new name. */
-		http_answer_advice(request, 409, NULL, -EEXIST,
-		                   "cannot rename the key: a key with the new name already exists",
-		                   "choose another name, or remove 'replace=false' from the URL to overwrite the "
-		                   "existing key");
+		http_answer_refusal(request, REFUSAL_KEY_EXISTS, NULL);
 	} else if (keys->tries >= SERVICE_KEY_TRIES_MAX) {
 		static const struct pool_rule rule = {
 			"key_retries", "cannot change the key: too many conflicts with concurrent writers", -EAGAIN};

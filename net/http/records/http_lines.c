@@ -65,7 +65,7 @@ static int add(struct output *output, char *line, size_t size)
 			SERVICE_BATCH_SIZE_MAX);
 	return rc == 0 ? 0
 	               : clog_error_set(output->err, rc, "%s",
-	                                rc == -ENOMEM ? "out of memory" : service_error(rc)->message);
+	                                rc == -ENOMEM ? "out of memory" : refusal_of(rc)->sentence);
 }
 
 static void move(struct http_splitter *splitter, char *to)

@@ -102,7 +102,7 @@ SCHEMA(committed_topic, COMMITTED_TOPIC);
 	A(m, committed_topic, topics, 0)
 SCHEMA(committed, COMMITTED);
 
-static const char *refusal_of(int status)
+static const char *reason_of(int status)
 {
 	switch (-status) {
 	case ERANGE:
@@ -138,7 +138,7 @@ static int16_t code_of_row(struct request *request, const char *topic, int statu
 	}
 	if (status == -EIDRM || status == -EACCES || status == -EKEYREJECTED)
 		return codes_of(status);
-	conn_tell(request->connection, topic, refusal_of(status));
+	conn_tell(request->connection, topic, reason_of(status));
 	/* A full disk soon accepts commands again, so the client should retry. */
 	return status == -ENOSPC ? KAFKA_COORDINATOR_LOAD_IN_PROGRESS : KAFKA_INVALID_COMMIT_OFFSET_SIZE;
 }

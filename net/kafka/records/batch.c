@@ -76,7 +76,7 @@ static int16_t refuse_for(struct batch_unpacker *unpacker, int status)
 	if (status == -EOPNOTSUPP)
 		return refuse(unpacker, KAFKA_UNSUPPORTED_COMPRESSION_TYPE,
 		              "the record batch uses an unknown compression codec");
-	return refuse(unpacker, codes_of(status), service_error(status)->message);
+	return refuse(unpacker, codes_of(status), refusal_of(status)->sentence);
 }
 
 static int16_t unpack_record(struct batch_unpacker *unpacker, struct service_bytes bytes, int64_t first_ms)

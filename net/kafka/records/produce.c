@@ -158,13 +158,13 @@ static void on_appended(struct service_append *append, void *arg)
 	struct request *request = arg;
 	struct part *part = (struct part *)append;
 	part->answer->error = codes_of(append->status);
-	part->answer->message = append->status != 0 ? service_error(append->status)->message : NULL;
+	part->answer->message = append->status != 0 ? refusal_of(append->status)->sentence : NULL;
 	part->answer->offset = append->status == 0 ? (int64_t)append->first_offset : -1;
 	if (append->span.context.sampled)
 		end_span(part);
 	if (append->status == -EPROTONOSUPPORT || append->status == -ENODATA || append->status == -EDQUOT ||
 	    append->status == -ERANGE)
-		conn_tell(request->connection, part->topic->name, service_error(append->status)->message);
+		conn_tell(request->connection, part->topic->name, refusal_of(append->status)->sentence);
 	if (append->status == -ENOKEY) {
 		const struct rewind_batch refused = arrival_of(request, part);
 		rewind_watch(&request->kafka->rewinds, &refused, listener_now(request->kafka));
@@ -243,7 +243,7 @@ static int append_part(struct request *request, struct part *part)
 	if (rc == -EMSGSIZE)
 		observe_refused_appends(rc, 1);
 	if (rc < 0)
-		part->answer->message = service_error(rc)->message;
+		part->answer->message = refusal_of(rc)->sentence;
 	if (rc == -ERANGE)
 		conn_tell(request->connection, part->topic->name, part->answer->message);
 	if (rc == SERVICE_PENDING && trace_on())

@@ -85,5 +85,4 @@ void change_take_lock(const Clog__V1__LockRequest *request, char key[SERVICE_LOC
 		memcpy(key, request->key.data, size);
 	command->lock_key = (struct service_bytes){key, (uint32_t)size};
 	command->lock_pid = request->pid;
-	command->locks = service_shared_rows()->locks;
 }

@@ -32,37 +32,14 @@ struct command {
 
 /* ---- Answers ---- */
 
-static const char *sentence(const struct call *call, int error)
-{
-	const struct command *command = call->state;
-	const struct service_command *asked = &command->command;
-	const char *const reason = service_member_reason(asked->kind, error);
-	if (reason != NULL)
-		return reason;
-	switch (error) {
-	case -EINVAL:
-		return asked->kind == SERVICE_TRIM ? "the offset is past the end of the log" : "invalid command";
-	case -ENOSPC:
-		return service_full_sentence(call->rpc->service, asked);
-	default:
-		return status_sentence(error);
-	}
-}
-
 static void fail(struct call *call, int error)
 {
 	const struct command *command = call->state;
+	struct clog_error cause;
 	if (!command->only_asks)
 		call->outcome = service_unknown(error) ? "unknown" : "refused";
-	call->error = error;
-	char text[SERVICE_REASON_SIZE], limit[POOL_REASON_SIZE];
-	const char *reason = service_reason(call->rpc->service, error);
-	if (reason == NULL)
-		reason = gate_limit(&call->caller, error, limit);
-	if (reason == NULL)
-		reason = service_log_reason(call->rpc->service, &command->command, error, text);
-	call_finish(call, error == -ENOENT ? STATUS_NOT_FOUND : status_of(error),
-	            reason != NULL ? reason : sentence(call, error));
+	gate_explain(&call->caller, &command->command, error, call->log.id, &cause);
+	call_refuse_for(call, &cause);
 }
 
 static Clog__V1__RedriveProgress *describe_redrive(const struct service_redrive *redrive,
@@ -115,7 +92,7 @@ static void give(struct call *call, const struct service_command *asked)
 	if (list_rows(asked, &response) != 0)
 		fail(call, -ENOMEM);
 	call_reply(call, asked->kind == SERVICE_OPEN_SESSION ? &session.base : &response.base);
-	call_finish(call, STATUS_OK, NULL);
+	call_succeed(call);
 	free(response.readers);
 	free(response.holders);
 	free(response.failing);
@@ -159,6 +136,7 @@ static void ask(struct call *call)
 	struct command *command = call->state;
 	if (!allow_verdict(call, gate_judge(&call->caller, &command->command)))
 		return;
+	service_lend_rows(&command->command);
 	int rc = service_command(call->rpc->service, &command->command, on_answered, call);
 	if (rc < 0) {
 		gate_record(&call->caller, &command->command, rc, NULL);
@@ -306,8 +284,6 @@ static bool about_log(struct call *call, const void *data, size_t size)
 			command->command.on = request->whole_parts;
 		if (command->command.kind == SERVICE_COMPACT_NOW || command->command.kind == SERVICE_CHECK_COMPACTION)
 			command->command.offset = request->limit_case != 0 ? request->below : UINT64_MAX;
-		if (command->command.kind == SERVICE_FIND_LOCKS)
-			command->command.locks = service_shared_rows()->locks;
 		if (command->command.kind == SERVICE_RETAIN && !change_take_retention(call, request, &command->command))
 			return true;
 	} else {
@@ -380,14 +356,10 @@ static bool take_change(struct call *call, const Clog__V1__ReaderRequest *reques
 		return change_take_delivery(call, request, asked);
 	if (asked->kind == SERVICE_REDRIVE)
 		return take_redrive(call, request->redrive);
-	if (asked->kind == SERVICE_FIND_HOLDERS)
-		asked->holders = service_shared_rows()->holders;
 	if (asked->kind == SERVICE_WAKE) /* no offset may stand for all */
 		asked->offset = request->all ? SERVICE_WAKE_ALL : MIN(request->offset, SERVICE_WAKE_ALL - 1);
-	if (service_lists_jobs(asked->kind)) {
-		asked->failing = service_shared_rows()->failing;
+	if (service_lists_jobs(asked->kind))
 		asked->failing_from = request->offset;
-	}
 	return !call->done;
 }
 
@@ -425,6 +397,38 @@ static bool about_reader(struct call *call, const void *data, size_t size)
 	return true;
 }
 
+/* Takes the request of a method that has a row in commands.def. SetFlag has several, and any of them will do. */
+static bool take(struct call *call, const void *data, size_t size)
+{
+	const enum service_command_kind kind = ((const struct command *)call->state)->command.kind;
+	/* clang-format off */
+	switch (kind) {
+	case SERVICE_OPEN_SESSION:
+		return open_session(call, data, size);
+	case SERVICE_RAISE: case SERVICE_COMPRESS: case SERVICE_IDS:
+		return about_cluster(call, data, size);
+	case SERVICE_CREATE_LOG: case SERVICE_REMOVE_LOG: case SERVICE_FIND_LOG: case SERVICE_COMPACT_NOW:
+	case SERVICE_CHECK_COMPACTION: case SERVICE_FIND_LOCKS: case SERVICE_RETAIN:
+		return about_log(call, data, size);
+	SERVICE_FLAG_CASES
+		return kind == SERVICE_WHOLE_PARTS && call->method != &command_flag
+		               ? about_log(call, data, size) : about_reader(call, data, size);
+	case SERVICE_CREATE_READER: case SERVICE_REMOVE_READER: case SERVICE_MOVE_READER: case SERVICE_FIND_READERS:
+	case SERVICE_DELIVERY: case SERVICE_FIND_HOLDERS: case SERVICE_FIND_FAILING: case SERVICE_FIND_WAITING:
+	case SERVICE_WAKE: case SERVICE_SKIP: case SERVICE_REDRIVE:
+		return about_reader(call, data, size);
+	case SERVICE_FENCE: case SERVICE_BREAK_LOCKS:
+		return about_lock(call, data, size);
+	/* These have no method of their own. */
+	case SERVICE_END: case SERVICE_TRIM: case SERVICE_SET_ROLE: case SERVICE_REMOVE: case SERVICE_TRANSFER:
+	case SERVICE_SET: case SERVICE_PLACES: case SERVICE_NEW_PRODUCER: case SERVICE_COMMIT: case SERVICE_ROSTERS:
+	case SERVICE_CONFIGURE: case SERVICE_COMMAND_KINDS:
+		break;
+	}
+	/* clang-format on */
+	return message(call, data, size);
+}
+
 /* Of a command that is under way nobody knows what becomes of it. */
 static void stop(struct call *call)
 {
@@ -441,42 +445,41 @@ static void finish(struct call *call)
 	free(command->buffer);
 }
 
-#define METHOD(name, take)                                                                                             \
-	.path = "/clog.v1.Clog/" name, .state_size = sizeof(struct command), .message = (take), .stop = stop,          \
-	.finish = finish
-#define COMMAND(name, take) METHOD(name, take), .begin = begin
-#define CHANGE(name, take) METHOD(name, take), .begin = begin_change
+#define METHOD(name) .path = "/clog.v1.Clog/" name, .state_size = sizeof(struct command), .stop = stop, .finish = finish
+#define GENERAL(name) METHOD(name), .message = message
+#define COMMAND(name) METHOD(name), .message = take, .begin = begin
+#define CHANGE(name) METHOD(name), .message = take, .begin = begin_change
 
-const struct method command_flag = {COMMAND("SetFlag", about_reader), .leave = METHOD_ANY};
-const struct method command_change_delivery = {CHANGE("ChangeDelivery", about_reader), .leave = METHOD_ANY};
+const struct method command_flag = {COMMAND("SetFlag"), .leave = METHOD_ANY};
+const struct method command_change_delivery = {CHANGE("ChangeDelivery"), .leave = METHOD_ANY};
 const struct method command_methods[] = {
-	{COMMAND("Command", message), .leave = METHOD_ANY},
-	{COMMAND("CommandOn", message), .leave = METHOD_ANY},
-	{COMMAND("OpenSession", open_session), .leave = METHOD_LOG, .action = AUTH_PRODUCE},
-	{COMMAND("CreateLog", about_log), .leave = METHOD_LOG, .action = AUTH_ADMIN},
-	{COMMAND("RemoveLog", about_log), .leave = METHOD_LOG, .action = AUTH_ADMIN},
-	{COMMAND("CompactLog", about_log), .leave = METHOD_LOG, .action = AUTH_ADMIN},
-	{COMMAND("CheckCompaction", about_log), .leave = METHOD_LOG, .action = AUTH_ADMIN},
-	{COMMAND("RaiseLevel", about_cluster), .leave = METHOD_ANY},
-	{COMMAND("SetCompression", about_cluster), .leave = METHOD_ANY},
-	{COMMAND("SetIdWindow", about_cluster), .leave = METHOD_ANY},
-	{COMMAND("FindLog", about_log), .leave = METHOD_ANY},
-	{COMMAND("SetWholeParts", about_log), .leave = METHOD_LOG, .action = AUTH_ADMIN},
-	{COMMAND("ListReaders", about_reader), .leave = METHOD_ANY},
-	{COMMAND("CreateReader", about_reader), .leave = METHOD_ANY},
-	{COMMAND("RemoveReader", about_reader), .leave = METHOD_ANY},
-	{COMMAND("MoveReader", about_reader), .leave = METHOD_ANY},
-	{COMMAND("KeepReader", about_reader), .leave = METHOD_ANY},
-	{COMMAND("SetDelivery", about_reader), .leave = METHOD_ANY},
-	{CHANGE("ChangeRetention", about_log), .leave = METHOD_LOG, .action = AUTH_ADMIN},
-	{COMMAND("ListHolders", about_reader), .leave = METHOD_ANY},
-	{COMMAND("ListFailing", about_reader), .leave = METHOD_ANY},
-	{COMMAND("ListWaiting", about_reader), .leave = METHOD_ANY},
-	{COMMAND("WakeRecords", about_reader), .leave = METHOD_ANY},
-	{COMMAND("SkipRecord", about_reader), .leave = METHOD_ANY},
-	{COMMAND("Redrive", about_reader), .leave = METHOD_ANY},
-	{COMMAND("ListLocks", about_log), .leave = METHOD_LOG, .action = AUTH_READ},
-	{COMMAND("Fence", about_lock), .leave = METHOD_LOG, .action = GATE_LOCK},
-	{COMMAND("BreakLocks", about_lock), .leave = METHOD_LOG, .action = AUTH_ADMIN},
+	{GENERAL("Command"), .leave = METHOD_ANY},
+	{GENERAL("CommandOn"), .leave = METHOD_ANY},
+	{COMMAND("OpenSession"), .leave = METHOD_LOG, .action = AUTH_PRODUCE},
+	{COMMAND("CreateLog"), .leave = METHOD_LOG, .action = AUTH_ADMIN},
+	{COMMAND("RemoveLog"), .leave = METHOD_LOG, .action = AUTH_ADMIN},
+	{COMMAND("CompactLog"), .leave = METHOD_LOG, .action = AUTH_ADMIN},
+	{COMMAND("CheckCompaction"), .leave = METHOD_LOG, .action = AUTH_ADMIN},
+	{COMMAND("RaiseLevel"), .leave = METHOD_ANY},
+	{COMMAND("SetCompression"), .leave = METHOD_ANY},
+	{COMMAND("SetIdWindow"), .leave = METHOD_ANY},
+	{COMMAND("FindLog"), .leave = METHOD_ANY},
+	{COMMAND("SetWholeParts"), .leave = METHOD_LOG, .action = AUTH_ADMIN},
+	{COMMAND("ListReaders"), .leave = METHOD_ANY},
+	{COMMAND("CreateReader"), .leave = METHOD_ANY},
+	{COMMAND("RemoveReader"), .leave = METHOD_ANY},
+	{COMMAND("MoveReader"), .leave = METHOD_ANY},
+	{COMMAND("KeepReader"), .leave = METHOD_ANY},
+	{COMMAND("SetDelivery"), .leave = METHOD_ANY},
+	{CHANGE("ChangeRetention"), .leave = METHOD_LOG, .action = AUTH_ADMIN},
+	{COMMAND("ListHolders"), .leave = METHOD_ANY},
+	{COMMAND("ListFailing"), .leave = METHOD_ANY},
+	{COMMAND("ListWaiting"), .leave = METHOD_ANY},
+	{COMMAND("WakeRecords"), .leave = METHOD_ANY},
+	{COMMAND("SkipRecord"), .leave = METHOD_ANY},
+	{COMMAND("Redrive"), .leave = METHOD_ANY},
+	{COMMAND("ListLocks"), .leave = METHOD_LOG, .action = AUTH_READ},
+	{COMMAND("Fence"), .leave = METHOD_LOG, .action = GATE_LOCK},
+	{COMMAND("BreakLocks"), .leave = METHOD_LOG, .action = AUTH_ADMIN},
 	{NULL},
 };

@@ -94,7 +94,7 @@ static void give(struct call *call)
 	if (consume->moved != NULL && !call->done)
 		consume->moved(call, true);
 	if (!consume->streams)
-		call_finish(call, STATUS_OK, NULL);
+		call_succeed(call);
 }
 
 /* A read has failed. Returns whether another one is worth trying now. */

@@ -37,7 +37,7 @@ static bool is_known(struct call *call, const void *data, size_t size)
 	if (call->method == &health_watch)
 		reply(call, GRPC__HEALTH__V1__HEALTH_CHECK_RESPONSE__SERVING_STATUS__SERVICE_UNKNOWN);
 	else
-		call_finish(call, STATUS_NOT_FOUND, "unknown service");
+		call_finish(call, STATUS_NOT_FOUND, REFUSAL_NO_SUCH_ROUTE, "unknown service");
 	return false;
 }
 
@@ -46,7 +46,7 @@ static bool check(struct call *call, const void *data, size_t size)
 	if (!is_known(call, data, size))
 		return true;
 	reply(call, look(call));
-	call_finish(call, STATUS_OK, NULL);
+	call_succeed(call);
 	return true;
 }
 
@@ -65,7 +65,7 @@ static void drain(struct call *call)
 {
 	if (call->waiting_place != NULL)
 		reply(call, look(call));
-	call_finish(call, STATUS_UNAVAILABLE, "this member is shutting down");
+	call_finish(call, STATUS_UNAVAILABLE, REFUSAL_MEMBER_STOPPING, "this member is shutting down");
 }
 
 void health_tick(struct rpc *rpc)

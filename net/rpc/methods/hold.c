@@ -82,9 +82,7 @@ static void reply(struct hold *hold)
 	if (call == NULL)
 		return;
 	if (hold->hold.status != 0) {
-		call_refuse(call, hold->hold.status,
-		            hold->hold.status == -EIDRM ? "the reader was removed"
-		                                        : status_sentence(hold->hold.status));
+		call_fail_reader(call, hold->hold.status);
 		return;
 	}
 	service_hold_check(hold->rpc->service, &hold->hold);
@@ -107,7 +105,7 @@ static void reply(struct hold *hold)
 	else if (rc != 0)
 		call_fail(call, rc);
 	call_reply(call, &response.base);
-	call_finish(call, STATUS_OK, NULL);
+	call_succeed(call);
 	free(response.handled);
 }
 

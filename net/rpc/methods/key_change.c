@@ -22,24 +22,16 @@ static void fail(struct call *call, int error)
 {
 	const struct key_call *own = call->state;
 	const struct service_key_change *change = &own->change;
-	const char *reason = service_key_reason(error);
-	char text[RPC_MESSAGE_SIZE];
-	if (error == -EEXIST && change->offset != SERVICE_VERSION_NONE) {
-		snprintf(text, sizeof text, "%s: %s has version %" PRIu64, reason, change->at_target ? "new_key" : "it",
-		         change->offset);
-		reason = text;
-	}
-	char limit[POOL_REASON_SIZE];
-	if (reason == NULL)
-		reason = service_reason(call->rpc->service, error);
-	if (reason == NULL)
-		reason = gate_limit(&call->caller, error, limit);
-	if (reason == NULL)
-		reason = gate_space_refusal(&call->caller, error, call->log.id, text);
+	struct clog_error cause;
+	if (!service_explain_key(error, &cause))
+		gate_explain(&call->caller, NULL, error, call->log.id, &cause);
+	if (error == -EEXIST && change->offset != SERVICE_VERSION_NONE)
+		clog_error_wrap(&cause, &cause, "%s: %s has version %" PRIu64, cause.text,
+		                change->at_target ? "new_key" : "it", change->offset);
+	if (error == -EEXIST && change->at_target)
+		cause.refusal = REFUSAL_KEY_EXISTS;
 	call->outcome = service_unknown(error) ? "unknown" : "refused";
-	call->error = error;
-	call_finish(call, error == -ENOENT ? STATUS_NOT_FOUND : status_of(error),
-	            reason != NULL ? reason : status_sentence(error));
+	call_refuse_for(call, &cause);
 }
 
 static void answer(struct call *call, int status)
@@ -56,7 +48,7 @@ static void answer(struct call *call, int status)
 	}
 	response.version = own->change.offset;
 	call_reply(call, &response.base);
-	call_finish(call, STATUS_OK, NULL);
+	call_succeed(call);
 }
 
 static void on_changed(struct service_key_change *change, void *arg)

@@ -19,8 +19,7 @@ static void give_value(struct call *call)
 	Log__V1__GetKeyResponse response = LOG__V1__GET_KEY_RESPONSE__INIT;
 	struct record_message message;
 	if (read->status == -ENOENT) {
-		call->error = -ENOENT;
-		call_finish(call, STATUS_NOT_FOUND, service_key_reason(-ENOENT));
+		call_refuse_as(call, REFUSAL_NO_SUCH_KEY, NULL);
 		return;
 	}
 	const int rc = record_describe(&message, &read->record, read->data);
@@ -32,7 +31,7 @@ static void give_value(struct call *call)
 	response.tag = service_key_tag(read->record.offset, read->record.time_ns);
 	response.as_of = read->as_of;
 	call_reply(call, &response.base);
-	call_finish(call, STATUS_OK, NULL);
+	call_succeed(call);
 }
 
 static bool get(struct call *call, const void *data, size_t size)
@@ -84,7 +83,7 @@ static void give_keys(struct call *call)
 		response.keys[i] = row;
 	}
 	call_reply(call, &response.base);
-	call_finish(call, STATUS_OK, NULL);
+	call_succeed(call);
 	free(response.keys);
 }
 

@@ -319,7 +319,7 @@ static void give(struct call *call, const Clog__V1__ListLogsRequest *request)
 	response.logs_entry = state.logs_entry;
 	response.withheld = request->page == 0 ? gate_withheld(&call->caller, SERVICE_WITHHELD_OF_LISTS) : 0;
 	call_reply(call, &response.base);
-	call_finish(call, STATUS_OK, NULL);
+	call_succeed(call);
 }
 
 static bool message(struct call *call, const void *data, size_t size)

@@ -253,7 +253,8 @@ void lock_tick(struct rpc *rpc, uint64_t now_ms)
 		struct locker *locker = call->state;
 		next = call->waiting_next;
 		if (connection_silent(call->connection, now_ms)) {
-			call_refuse(call, -EHOSTUNREACH, "the client did not answer a keepalive ping; retry the call");
+			call_refuse_as(call, REFUSAL_CALL_ENDED,
+			               "the client did not answer a keepalive ping; retry the call");
 		} else if (now_ms >= locker->judged_ms + RPC_ALLOW_MS) {
 			locker->judged_ms = now_ms;
 			judge_again(call);
@@ -276,7 +277,7 @@ static void more(struct call *call)
 static void ended(struct call *call)
 {
 	end_all(call, false);
-	call_finish(call, STATUS_OK, NULL);
+	call_succeed(call);
 }
 
 static void stop(struct call *call)

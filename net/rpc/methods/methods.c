@@ -19,7 +19,7 @@ static const struct method *const methods[] = {
 	&keys_list,         &key_change_delete,
 	&key_change_rename, &lock_keys,
 	&produce_fenced,    &watch_pace,
-	&produce_once,
+	&produce_once,      &report_member,
 };
 
 const struct method *method_find(const char *path)

@@ -54,7 +54,7 @@ extern const struct method lock_keys;
 /* Ends the Lock calls whose clients do not answer pings, and the locks whose right was revoked. */
 void lock_tick(struct rpc *rpc, uint64_t now_ms);
 extern const struct method list_logs, topics_method;
-extern const struct method settings_list;
+extern const struct method settings_list, report_member;
 extern const struct method reflect, reflect_alpha;
 extern const struct method health_check, health_watch;
 /* Sends changes of health to the clients that watch it. */

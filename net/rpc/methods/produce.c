@@ -48,7 +48,7 @@ static void settle(struct call *call)
 	if (produce->failure != 0)
 		fail(call, produce->failure, produce->sentence);
 	else if (produce->all && batch_count(&produce->batch) == 0)
-		call_finish(call, STATUS_OK, NULL);
+		call_succeed(call);
 }
 
 /* Whether no more records are taken in for now. */
@@ -207,7 +207,6 @@ static void append(struct call *call)
 		end_span(call, &span, 0, 0, rc);
 		recycler_free(sent, &call->rpc->recycler);
 		produce->failure = rc;
-		produce->sentence = service_reason(call->rpc->service, rc);
 		settle(call);
 		return;
 	}

@@ -119,5 +119,5 @@ void range_reply(struct call *call, const struct service_read *read, bool attrib
 		return;
 	}
 	call_reply_end(call, (size_t)(at - begin));
-	call_finish(call, STATUS_OK, NULL);
+	call_succeed(call);
 }

@@ -100,7 +100,7 @@ static void give(struct call *call)
 		response.data.len = with_value ? record.size : read->data_size;
 	}
 	call_reply(call, &response.base);
-	call_finish(call, STATUS_OK, NULL);
+	call_succeed(call);
 }
 
 /* A read is answered. Where there is no room for it any more, it is to be made again: true. */

@@ -127,7 +127,7 @@ static bool message(struct call *call, const void *data, size_t size)
 
 static void ended(struct call *call)
 {
-	call_finish(call, STATUS_OK, NULL);
+	call_succeed(call);
 }
 
 /* What both have alike. */

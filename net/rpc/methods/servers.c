@@ -30,7 +30,7 @@ static bool message(struct call *call, const void *data, size_t size)
 	response.n_servers = count < SERVICE_MEMBERS_MAX ? count : SERVICE_MEMBERS_MAX;
 	call->unconfirmed = true;
 	call_reply(call, &response.base);
-	call_finish(call, STATUS_OK, NULL);
+	call_succeed(call);
 	return true;
 }
 

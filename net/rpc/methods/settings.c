@@ -23,7 +23,7 @@ static void give(struct call *call, uint64_t entry)
 	response.settings_entry = entry;
 	call->unconfirmed = true;
 	call_reply(call, &response.base);
-	call_finish(call, STATUS_OK, NULL);
+	call_succeed(call);
 }
 
 static bool message(struct call *call, const void *data, size_t size)
@@ -38,8 +38,7 @@ static bool message(struct call *call, const void *data, size_t size)
 		            "member to repair it from; restore from a backup");
 	} else if (!state.settings_known) {
 		call->error = -EAGAIN;
-		call_finish(call, STATUS_UNAVAILABLE,
-		            "this member has not loaded the cluster's settings yet; try again");
+		call_finish(call, STATUS_UNAVAILABLE, REFUSAL_NOT_READY, NULL);
 	} else {
 		give(call, state.settings_entry);
 	}

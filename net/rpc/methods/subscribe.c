@@ -96,7 +96,7 @@ static void advance(struct call *call)
 	if (call->told_ended && own->hold.offset < own->acknowledged)
 		service_commit_place(call->rpc->service, &own->hold);
 	if (call->told_ended && own->hold.offset >= own->acknowledged)
-		call_finish(call, STATUS_OK, NULL);
+		call_succeed(call);
 	else
 		consume_serve(call);
 }
@@ -110,12 +110,10 @@ static void on_hold(struct service_hold *hold, void *arg)
 		own->acknowledged = hold->offset;
 		consume_start(call, hold->offset);
 	}
-	if (hold->status == -EIDRM)
-		call_refuse(call, -EIDRM, "the reader was removed");
-	else if (hold->status != 0)
-		call_fail(call, hold->status);
+	if (hold->status != 0)
+		call_fail_reader(call, hold->status);
 	else if (hold->grant != own->grant)
-		call_finish(call, STATUS_ABORTED,
+		call_finish(call, STATUS_ABORTED, REFUSAL_CALL_ENDED,
 		            "the reader was moved to another offset or taken over by another consumer; retry the call");
 	else
 		advance(call);
@@ -180,11 +178,11 @@ void subscribe_tick(struct rpc *rpc, uint64_t now_ms)
 		if (own->grant != 0 ? own->hold.held || own->hold.delayed : state.leader != 0)
 			own->healthy_ms = now_ms;
 		if (connection_silent(call->connection, now_ms))
-			call_finish(call, STATUS_ABORTED,
+			call_finish(call, STATUS_ABORTED, REFUSAL_CALL_ENDED,
 			            "the call was ended because the client did not answer a keepalive ping");
 		else if (now_ms >= own->healthy_ms + RPC_UNHELD_MS)
-			call_refuse(call, -EHOSTUNREACH,
-			            "this member could not renew the consumer's lock on the reader; retry the call");
+			call_refuse_as(call, REFUSAL_CALL_ENDED,
+			               "this member could not renew the consumer's lock on the reader; retry the call");
 	}
 }
 

@@ -45,18 +45,17 @@ static void give(struct call *call, struct topic_answer *answer)
 {
 	Clog__V1__TopicResponse response = CLOG__V1__TOPIC_RESPONSE__INIT;
 	const int code = answer->error.code;
-	if (code == -ENOENT) {
-		call->error = code;
-		call_finish(call, STATUS_NOT_FOUND, answer->error.text);
-	} else if (code != 0) {
-		call_refuse(call, code == -EKEYREJECTED ? -EACCES : code, answer->error.text);
+	if (code != 0) {
+		answer->error.refusal = clog_error_refusal(&answer->error);
+		answer->error.code = code == -EKEYREJECTED ? -EACCES : code;
+		call_refuse_for(call, &answer->error);
 	} else if (answer->size > JSON_SIZE_MAX) {
 		call_refuse(call, -EMSGSIZE,
 		            "the response is too large (over 2 MiB); request fewer items, or use HTTP");
 	} else if (!call->done) {
 		response.json = answer->json;
 		call_reply(call, &response.base);
-		call_finish(call, STATUS_OK, NULL);
+		call_succeed(call);
 	}
 	free(answer->json);
 }

@@ -68,6 +68,7 @@ static void look(struct rpc *rpc)
 	struct watch_members *known = &rpc->members;
 	struct service_state state;
 	struct service_log log;
+	struct service_health health;
 	service_state(rpc->service, &state);
 	service_log(rpc->service, SERVICE_DEFAULT_LOG, &log);
 	size_t count = service_members(rpc->service, all, SERVICE_MEMBERS_MAX);
@@ -82,6 +83,10 @@ static void look(struct rpc *rpc)
 		snprintf(known->rpc_addresses[i], sizeof known->rpc_addresses[i], "%s", address);
 	}
 	known->count = count;
+	service_health(&state, &health);
+	same = same && strcmp(known->health, health.text) == 0;
+	if (!same)
+		memcpy(known->health, health.text, strlen(health.text) + 1);
 	known->version += same && level ? 0 : 1;
 	log.next_offset = state.commit = 0;
 	state.duplicate = has_duplicate(&state) ? "some" : NULL;
@@ -232,10 +237,16 @@ static void send_state(struct call *call, Clog__V1__State *told)
 	struct watch *watch = call->state;
 	struct buffer reports = {0};
 	struct notes notes;
+	struct service_health health;
 	char room[SERVICE_HEALTH_SIZE];
 	const char *const cause = told->full ? gate_space_cause(&call->caller, -ENOSPC, 0, room) : NULL;
 	if (cause != NULL)
 		told->full_cause = (char *)cause;
+	gate_health(&call->caller, &health);
+	if (strcmp(health.name, "ok") != 0) {
+		told->health = (char *)health.name;
+		told->health_text = health.text;
+	}
 	if (watch->wants_notes)
 		put_notes(&call->caller, told, &notes);
 	watch->wants_notes = false;
@@ -451,7 +462,7 @@ static bool set_pace(struct call *call, const void *data, size_t size)
 		watch_tell(found);
 	}
 	call_reply(call, &response.base);
-	call_finish(call, STATUS_OK, NULL);
+	call_succeed(call);
 	return true;
 }
 

@@ -179,7 +179,8 @@ void work_tick(struct rpc *rpc, uint64_t now_ms)
 		const bool silent = connection_silent(call->connection, now_ms);
 		work->hung = silent && channel_delivery(call->connection->channel) == CHANNEL_PROMPT;
 		if (silent)
-			call_refuse(call, -EHOSTUNREACH, "the client did not answer a keepalive ping; retry the call");
+			call_refuse_as(call, REFUSAL_CALL_ENDED,
+			               "the client did not answer a keepalive ping; retry the call");
 		else if (now_ms >= work->led_ms + RPC_UNHELD_MS)
 			call_refuse(call, -EHOSTUNREACH, "this member cannot reach a leader; retry the call");
 		else

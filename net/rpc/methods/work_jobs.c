@@ -82,9 +82,9 @@ static void report_end(struct call *call, const struct service_take *take, int s
 		response.event = EVENT(EMPTY);
 	} else if (work->refusals && (status == -ENOSPC || status == -EAGAIN || status == -EPROTONOSUPPORT)) {
 		response.event = EVENT(REFUSED);
-		response.error = (char *)service_error(status)->name;
+		response.error = (char *)refusal_of(status)->errno_name;
 	} else {
-		call_refuse(call, status, status == -EIDRM ? "the reader was removed" : NULL);
+		call_fail_reader(call, status);
 		return;
 	}
 	reply(call, take, response);
@@ -168,7 +168,7 @@ void work_jobs_conclude(struct call *call)
 		if (work_jobs_is_pending(job))
 			return;
 	if (call->told_ended)
-		call_finish(call, STATUS_OK, NULL);
+		call_succeed(call);
 	else if (!work->denied || (!call->done && allow_call(call)))
 		call_fail(call, -ESHUTDOWN);
 }
@@ -259,7 +259,8 @@ void work_jobs_begin(struct call *call, const struct service_take *take, const s
 	/* The client has abandoned one of the two calls, and this request may be a late one of that call. clog's own
 	 * client answers the end of its live call by resuming its jobs. Other clients may use both calls. */
 	if (job != NULL && job->call != call && !job->call->request.has_agent)
-		call_refuse(job->call, -EHOSTUNREACH, "another call has taken over a job of this one; retry the call");
+		call_refuse_as(job->call, REFUSAL_CALL_ENDED,
+		               "another call has taken over a job of this one; retry the call");
 	else if (job != NULL)
 		work_jobs_end(job, SERVICE_TAKE_STAY);
 	job = work->count < WORK_TAKES_MAX ? malloc(sizeof *job) : NULL;

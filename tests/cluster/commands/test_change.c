@@ -110,11 +110,11 @@ static void retention_cannot_overtake_a_delay_whichever_is_set_first(void **stat
 	JOBS_DELIVER(.in_flight = 1);
 	struct told age = {.command = {SERVICE_RETAIN, .log = jobs_log, .retain.time_ns = SECOND_NS}};
 	struct told delay = change(SERVICE_DELIVERY_DELAY, (struct service_delivery){.delay_ns = 60 * SECOND_NS});
-	char text[SERVICE_REASON_SIZE];
+	struct clog_error cause;
 	assert_int_equal(race(&age, &delay), -EINVAL);
-	assert_non_null(strstr(service_log_reason(many_service(1), &delay.command, -EINVAL, text),
-	                       "records would be deleted after 1s, but the reader"));
-	assert_non_null(strstr(text, "' delays them by 1m;"));
+	assert_true(service_explain(many_service(1), &delay.command, -EINVAL, &cause));
+	assert_non_null(strstr(cause.text, "records would be deleted after 1s, but the reader"));
+	assert_non_null(strstr(cause.text, "' delays them by 1m;"));
 }
 
 /* Gives what turning compact off has lifted of a retention with all limits. */

@@ -46,11 +46,12 @@ static bool make_old(struct several *all, size_t from, size_t to, struct message
 
 static void expect_refusal(const char *words)
 {
-	char text[SERVICE_REASON_SIZE];
+	struct clog_error cause;
 	struct told told = {.command = {.kind = SERVICE_CREATE_LOG, .name = "orders"}};
 	several_pass(&several, 4000);
 	assert_int_equal(several_command(&several, 1, &told), -EPROTONOSUPPORT);
-	assert_non_null(strstr(service_log_reason(many_service(1), &told.command, -EPROTONOSUPPORT, text), words));
+	assert_true(service_explain(many_service(1), &told.command, -EPROTONOSUPPORT, &cause));
+	assert_non_null(strstr(cause.text, words));
 	assert_false(catalog_active(&several_cluster(&several, 0)->machine.logs));
 }
 

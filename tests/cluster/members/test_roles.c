@@ -70,9 +70,9 @@ static void the_only_voter_keeps_its_vote(void **state)
 
 static void an_eighth_voter_is_refused(void **state)
 {
-	several.options.voters = CLUSTER_VOTERS_MAX;
-	several_found(&several, CLUSTER_VOTERS_MAX + 1);
-	size_t last = CLUSTER_VOTERS_MAX;
+	several.options.voters = SERVICE_VOTERS_MAX;
+	several_found(&several, SERVICE_VOTERS_MAX + 1);
+	size_t last = SERVICE_VOTERS_MAX;
 	assert_int_equal(several_role(&several, 0, last), SERVICE_STANDBY);
 	assert_int_equal(several_set_role(&several, 0, last, SERVICE_VOTER), -ENOSPC);
 	assert_int_equal(several_role(&several, 0, last), SERVICE_STANDBY);

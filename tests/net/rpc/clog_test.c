@@ -424,7 +424,8 @@ static void settings_that_are_full_are_not_taken_for_a_full_disk(void **state)
 		.key = "token/ci", .value = value, .size = SERVICE_SETTINGS_SIZE_MAX - SERVICE_VALUE_SIZE_MAX - taken};
 	door->setting_count = 2;
 	door->command_failure = -ENOSPC;
-	static const char *const sentences[] = {"the cluster is out of disk space", SERVICE_SETTINGS_FULL};
+	const char *const sentences[] = {"the cluster is out of disk space",
+	                                 refusal_row(REFUSAL_SETTINGS_FULL)->sentence};
 	for (size_t i = 0; i < 2; i++) {
 		int32_t stream = client_ask(client, COMMAND, &request.base);
 		door_answer(door);

@@ -134,6 +134,11 @@ void channel_refuse_plain(struct channel *channel, const char *sentence)
 {
 }
 
+enum refusal channel_failure(const struct channel *channel)
+{
+	return REFUSAL_NONE;
+}
+
 bool channel_is_plain(const struct channel *channel)
 {
 	return true;

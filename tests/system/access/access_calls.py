@@ -190,6 +190,7 @@ ROWS = {
     "show the access list and the tokens": Row(
         mount=[("cat", "acl")], http=get("/v1/", "acl tokens"), grpc=[("GetSettings", {})],
         clog=["acl show", "token list"]),
+    "get the member's part of a bug report": Row(grpc=[("Report", {})]),
 
     "read or list keys": Row(
         given="compact", mount=[("cat", "LOG/keys/k")], http=get(L, "/keys /keys/k"),
@@ -216,7 +217,7 @@ ROWS = {
     "list readers and groups, with their offsets and settings": Row(
         mount=[("ls", "LOG/readers"), *cat(FOLDER, "offset lag skipped delivery keep paused")],
         http=[*get("", f"{L}/readers {R} /v1/groups {T}/groups {G}"),
-              *get(R + "/", "offset skipped outcomes delivery keep paused")],
+              *get(R + "/", "offset skipped outcomes handled delivery keep paused")],
         grpc=[log("ListReaders"), topic("LIST_GROUPS"), topic("SHOW_GROUP", group="r")],
         kafka=[(commit.GroupCoordinatorRequest[0], "r"), (commit.OffsetFetchRequest[1], "r", [("LOG", [0])]),
                (admin.ListGroupsRequest[0],), (admin.DescribeGroupsRequest[0], ["r"])],

@@ -1,5 +1,6 @@
 """clog without options: the member's own socket, the user's file, and the folders of clog cluster init."""
 
+import json
 import os
 import re
 import shutil
@@ -71,9 +72,27 @@ class Local(member.MemberTest):
         self.clogd("--config", "n1/clogd.yaml")
         self.assertIn("check that the members in its 'join' setting are running", status().stderr)
         self.assertIn('"leader":null', self.clog("status", "--json"))
+        # Only the member knows this, so it also shows that clog takes the member's word for its health.
+        until(lambda: re.search(r"health .* is waiting for 127.0.0.1:7402", status().stdout), what="health says so")
         self.clogd("--config", "n2/clogd.yaml")
         self.await_voters(2)
         self.assertEqual(status().stderr, "")
+
+    def test_the_folders_of_cluster_init_work_as_they_are(self):
+        self.clog("cluster", "init", "--portable", *HOSTS)
+        for name, inside, config in ("n1", "n1", "clogd.yaml"), ("n2", ".", "n2/clogd.yaml"), ("n3", "admin", "../n3/clogd.yaml"):
+            child = self.spawn(["clogd", "--config", config], cwd=f"{self.folder}/{inside}", env=self.environment,
+                               stderr=subprocess.DEVNULL)
+            self.addCleanup(self.stop, child)
+            until(lambda: member.mounts(f"{self.folder}/{name}/mnt"), what="it mounts in its own folder")
+            self.assertTrue(os.path.isdir(f"{self.folder}/{name}/data"))
+        self.await_voters(3)
+        self.assertRegex(self.clog("--tls", "admin", "status"), "health +ok")
+        load = self.spawn(["clog", "bench", "--seconds", "1h"], env=self.environment, stdout=subprocess.DEVNULL)
+        self.addCleanup(self.stop, load)
+        for _ in range(50):
+            members = [json.loads(line) for line in self.clog("--tls", "admin", "member", "list", "--json").splitlines()]
+            self.assertLessEqual({one["lag"] for one in members if one["state"] == "leader"}, {0}, members)
 
     def test_a_member_without_grpc_answers_by_the_callers_user_and_over_a_hand_over(self):
         daemon = self.clogd("--data", "d", "--name", "n1", "--allow-other", "--owner", "0:4242", "--mode", "660")

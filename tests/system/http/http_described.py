@@ -194,7 +194,7 @@ class Described(member.MemberTest, Judging):
                 ("GET", one + "/failing", None, 200), ("PUT", one + "/paused", "false", 200),
                 ("GET", one + "/paused", None, 200),
                 ("POST", one + "/take", None, 200), ("GET", one + "/holders", None, 200),
-                ("GET", one + "/outcomes", None, 200),
+                ("GET", one + "/outcomes", None, 200), ("GET", one + "/handled?from=0", None, 200),
                 ("POST", one + "/working?receipt={ack}", None, 204), ("POST", one + "/ok?receipt={ack}", None, 204),
                 ("POST", one + "/skip", "0", 200),
                 ("POST", one + "/take?wait=0", None, 204), ("GET", one + "/skipped", None, 200),

@@ -18,7 +18,7 @@ import kernel
 
 # The tests of keys, locks and jobs. meson.build has them in the suite `callers`.
 DEFAULTS = dict.fromkeys("""
-    callers replacing shell_habits ext4
+    callers mount_warnings replacing shell_habits ext4
     client_keys http_keys key_outages key_requests key_safety key_versions keys_closes mount_keys watched_keys
     key_freshness key_sizes random_keys
     clog_mount_locks grpc_locks lock mount_locks

@@ -16,6 +16,7 @@ from http_client import encode
 from users import STRANGER
 from wait import until
 
+GONE = "retried or discarded"
 JSON = "application/json"
 MARKUP = "<img src=x onerror=alert(1)>"
 SEND = "/v1/logs/mail/readers/send"
@@ -149,6 +150,46 @@ class Views(DashboardTest):
         self.shows("#log-name", "mail")
         self.shows("#bytes-shown", "first job")
         self.assertNotIn("dead letter", self.browser.text("main").lower())
+
+    def test_a_single_dead_letter_is_retried_or_discarded(self):
+        def marks():
+            return self.all_of("#records .letter strong")[::-1]
+
+        def act(offset, button, answer="#confirm-yes"):
+            self.open(self.member, f"/ui#log=failed&offset={offset}")
+            self.shows("#bytes-shown", f"job {offset}")
+            self.shows("#letter-actions", "Retry", "Discard")
+            self.browser.click(button)
+            self.shows("#confirm", f"dead letter {offset}?")
+            self.browser.click(answer)
+        for name in ("mail", "failed"):
+            self.http.create_log(name)
+        self.http.ask("PUT", SEND)
+        self.http.ask("PUT", SEND + "/delivery", "attempts=5 dead_letter=failed")
+        self.append("mail", *(f"job {offset}" for offset in range(4)))
+        for _ in range(4):
+            receipt = self.http.ask("POST", SEND + "/take?lease=600").headers["Clog-Receipt"]
+            self.http.post(f"{SEND}/fail?receipt={receipt}", '{"final": true}', JSON)
+        until(lambda: self.http.get(SEND).json["dead"] == 4, what="all are dead letters")
+
+        act(3, "#letter-discard", "#confirm button:not(#confirm-yes)")
+        self.inspect("dead-letter")
+        act(2, "#letter-discard")
+        self.shows("#letter-acted", "Dead letter 2 was discarded.")
+        self.shows("#record-letter", GONE)
+        act(1, "#letter-retry")
+        self.shows("#letter-acted", "1 ")
+        self.shows("#record-letter", GONE)
+        self.assertTrue(self.browser.run("return at('letter-actions').hidden"))
+        self.assertEqual(self.shell("cat mnt/mail/next mnt/mail/records/4"), b"5\njob 1")
+        self.assertEqual(self.http.get(SEND).json["dead"], 2)
+
+        self.open(self.member, "/ui")
+        self.open(self.member, "/ui#log=failed")
+        until(lambda: marks() == ["dead letter", GONE, GONE, "dead letter"], 20, "the list shows which have gone")
+        self.http.post(SEND + "/redrive", "{}", JSON)
+        until(lambda: marks() == [GONE] * 4, 20, "the list follows a redrive from elsewhere")
+        self.assertEqual(self.shell("cat mnt/mail/next mnt/mail/records/{4,5,6}"), b"7\njob 1job 0job 3")
 
     def test_dead_letter_logs_are_listed_only_for_those_who_may_see_both_logs(self):
         for name in ("mail", "failed"):

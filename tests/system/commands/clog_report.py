@@ -1,0 +1,68 @@
+"""clog report has what a bug report needs, also without a leader or a server, and no secret and no record."""
+
+import platform
+import re
+
+import search_path  # noqa: F401
+import member
+from backup import AllInterfacesTest
+from cluster import clog
+from http_client import Door
+from member import read
+from wait import until
+
+PRIVATE = "Zq7private"
+USE = f"""clog queue create mail --attempts 1; echo {PRIVATE} >> mnt/mail/append
+    clog read --reader mail/workers --exec 'cat >&2; exit 1'
+    clog log create cfg --compact; clog key put {PRIVATE} {PRIVATE} --log cfg; clog key unlock {PRIVATE} --log cfg
+    echo {PRIVATE} > mnt/cfg/keys/{PRIVATE}@7; echo {PRIVATE} > mnt/mail/retention; echo {PRIVATE} > mnt/acl
+    echo {PRIVATE} > mnt/mail/due/{PRIVATE}; echo {PRIVATE} >> mnt/mail/once/{PRIVATE}
+    echo {PRIVATE} <> mnt/mail/readers/workers/take >&0; echo age=7d > mnt/mail/retention
+    clog token create ci --grant read --out token"""
+
+
+class Report(AllInterfacesTest):
+    def add_member(self, number, *more):
+        return super().add_member(number, "--trace", f"http://{self.net}.1:4318/{PRIVATE}", *more)
+
+    def sections(self, *words):
+        text = self.clog(*words, "report").decode()
+        self.assertNotIn(PRIVATE, text)
+        return dict(re.findall(r"^##? (.*)\n((?:(?!##? ).*\n)*)", text, re.M))
+
+    def test_it_has_the_state_and_nothing_private(self):
+        self.shell(f"clog() {{ {clog()} --server {self.net}.1 \"$@\"; }}; {USE}", quiet=False)
+        Door(f"{self.net}.1:7480").post("/v1/logs/cfg/lines", PRIVATE + "\n", "text/plain")
+        self.assertIn(PRIVATE, self.member.told())
+        report = self.sections()
+        version = self.clog("--version").split()[1].decode()
+        self.assertRegex(report["clog report"], rf"clog +{version} \(commit \S+\)\nkernel +Linux ")
+        self.assertRegex(report["status"], r"(?s)health +ok\n.*n3")
+        self.assertRegex(report["member n1"], rf"(?s)clogd +{version}.*{re.escape(platform.release())}.*filesystem +\w+ ")
+        self.assertIn(self.member.data, report["options"])
+        self.assertRegex(report["settings"], r"log mail first=0 next=\d+ age=7d\nreader mail/workers .*attempts=1")
+        self.assertRegex(report["metrics"], r"(?m)^clog_\w+ [1-9]")
+        self.assertRegex(report["recent events"], r"(?s)event=started.*event=dead_letter.*command=retain")
+        self.assertNotIn(read(self.member.folder + "/token").decode().strip()[-16:], str(report))
+
+    def test_it_needs_no_leader(self):
+        for other in self.members[1:]:
+            other.kill()
+        until(lambda: self.leader(self.member) is None, 60, "there is no leader")
+        report = self.sections()
+        self.assertRegex(report["member n1"], "health +.*leader")
+        self.assertIn("event=started", report["recent events"])
+        self.assertIn("log log first=0", report["settings"])
+
+    def test_a_part_that_cannot_be_had_is_replaced_by_the_reason(self):
+        self.clog("token", "create", "ci", "--grant", "observe", "--out", self.member.folder + "/token")
+        report = self.sections("--token-file", self.member.folder + "/token")
+        self.assertRegex(report["status"], "health +ok")
+        self.assertIn("lacks the right 'admin'", report["member"])
+        report = self.sections("--server", f"{self.net}.9")
+        self.assertIn("check that clogd is running", report["status"])
+        self.assertIn("kernel", report["clog report"])
+
+
+if __name__ == "__main__":
+    member.main()
