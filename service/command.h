@@ -141,7 +141,7 @@ enum service_listing {
 #define SERVICE_FEATURE_LOGS "multiple logs or named readers"
 #define SERVICE_FEATURE_QUEUES "work queues"
 #define SERVICE_FEATURE_KEYS "compaction"
-#define SERVICE_FEATURE_JOBS "retry and delay settings, pausing readers or managing failing jobs"
+#define SERVICE_FEATURE_JOBS "retry and delay settings, pausing readers or skipping records"
 #define SERVICE_FEATURE_LOCKS "locks"
 
 struct service_command_row {

@@ -192,10 +192,16 @@ static void say_warning(struct service_health *health, const struct service_stat
 		say(health, "ok", "ok");
 }
 
+static bool has_own_trouble(const struct service_state *state)
+{
+	return state->no_server != NULL || (state->behind && state->leader != 0) || state->certificate_of_mount;
+}
+
 void service_health(const struct service_state *state, struct service_health *health)
 {
-	/* A client takes its server's word, which covers states that it cannot derive. Older servers send none. */
-	const bool is_servers = state->server_health != NULL && state->no_server == NULL;
+	/* A client without trouble of its own takes its server's word, which covers states that it cannot derive. Older
+	 * servers send none. */
+	const bool is_servers = state->server_health != NULL && !has_own_trouble(state);
 	health->ready = state->failure == 0 && !state->removed && state->leader != 0 &&
 	                conditions[state->condition].ready;
 	if (state->failure != 0)

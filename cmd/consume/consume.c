@@ -52,7 +52,7 @@ static void warn_of_printing(const struct jobs_source *source, uint64_t offset)
 		        "clog: warning: without --exec, this marks the queue's jobs as done; to undo that, run 'clog "
 		        "reader move %s/%s %" PRIu64 "'%s, and to look at jobs use 'clog tail'\n",
 		        source->log.name, source->reader.name, offset, clog_same_server);
-	else if (prints_to_pipe())
+	else if (prints_to_pipe() && !output_is_for_people())
 		report_change("records count as done once they are in the pipe; use --exec to wait for the program");
 }
 

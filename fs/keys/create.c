@@ -220,7 +220,10 @@ static void created(struct fs *fs, fuse_req_t req, struct key_query *query, int 
 		calls_report(fs, log, keys_key(&query->name), fuse_req_ctx(req)->uid, rc,
 		             "conditional writes (KEY@VERSION) require a compacted log; if the @ is part of the key, "
 		             "write it as %40");
-	if (rc == 0 && status == -EMEDIUMTYPE && (flags & O_EXCL) && kind == TEMPORARY_NO && is_noclobber(req, query))
+	const bool drops = rc == 0 && status == -EMEDIUMTYPE && kind == TEMPORARY_NO;
+	if (drops && !(flags & O_EXCL))
+		mistakes_of_drop(fs, fuse_req_ctx(req)->uid, log, &query->name);
+	else if (drops && is_noclobber(req, query))
 		mistakes_of_noclobber(fs, fuse_req_ctx(req)->uid, log, &query->name);
 	if (rc == 0 && exclusive && opening.blind && is_noclobber(req, query))
 		rc = -EACCES;

@@ -37,18 +37,21 @@ static bool lacks_readers(const struct fs *fs, const struct service_log *log)
 	       !service_reader_next(fs->service, log->id, "", &reader);
 }
 
+void mistakes_of_drop(struct fs *fs, uid_t user, uint32_t log, const struct service_key_name *name)
+{
+	struct service_log state;
+	if (service_log(fs->service, log, &state) == 0 && lacks_readers(fs, &state))
+		WARN(fs, user, log, keys_key(name),
+		     "this appends a record, but makes no key, because the log is not compacted; " REASONS_NEW_LOG);
+}
+
 void mistakes_of_commit(struct fs *fs, const struct key_file *file, const struct key_change *change)
 {
 	const uid_t user = file->handle.opener.uid;
 	const struct service_bytes key = keys_key(&change->name);
 	const bool is_empty = change->change.value.size == 0 && !file->writers.has_written;
 	struct service_log log;
-	if (service_log(fs->service, change->change.log, &log) != 0)
-		return;
-	if (!log.compact && lacks_readers(fs, &log))
-		WARN(fs, user, log.id, key,
-		     "this has appended a record, but made no key, because the log is not compacted; " REASONS_NEW_LOG);
-	if (!log.compact || !is_empty || file->blind)
+	if (!is_empty || file->blind || service_log(fs->service, change->change.log, &log) != 0 || !log.compact)
 		return;
 	if (file->stamp.version != SERVICE_VERSION_NONE && file->stamp.size > 0)
 		WARN(fs, user, log.id, key,

@@ -324,7 +324,10 @@ int client_topics(struct client *client, const struct service_topic_request *req
 
 const struct clog_error *client_cause(const struct client *client)
 {
-	static const struct clog_error cause = {.text = "it says so"};
+	static struct clog_error cause = {.text = "it says so"};
+	cause.code = fake.append_failure != 0 ? fake.append_failure
+	             : fake.read_failure != 0 ? fake.read_failure
+	                                      : fake.command_failure;
 	return &cause;
 }
 

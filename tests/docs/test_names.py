@@ -10,6 +10,7 @@ from pages import PAGES, ROOT, headings, text
 
 sys.path.append(os.path.join(ROOT, "docs"))
 import commands  # noqa: E402  # it reads the table of clog's commands
+import errors  # noqa: E402  # it makes docs/reference/errors.md
 import events  # noqa: E402  # it makes docs/reference/events.md
 
 CLOGD = os.path.abspath(sys.argv[1])
@@ -149,7 +150,7 @@ class Names(unittest.TestCase):
                 self.assertEqual(value(name), int(number.replace(",", "")) * units[unit])
 
     def test_constants_files_and_other_names_are_in_the_code(self):
-        known = WORDS | FOREIGN | {metric.name for metric in events.metrics()}
+        known = WORDS | FOREIGN | {row.name for row in (*events.metrics(), *errors.refusals())}
         for page in PAGES:
             for span in spans(page):
                 with self.subTest(page=page, code=span):

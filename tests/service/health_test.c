@@ -85,6 +85,18 @@ static void every_condition_has_a_name_and_keeps_health_from_ok(void **unused)
 	judge(&(struct service_state){.condition = SERVICE_DISK_HUNG}, "stalled", false);
 }
 
+static void a_client_takes_its_servers_word_unless_it_has_trouble_of_its_own(void **unused)
+{
+	(void)unused;
+	const struct service_health told = {.name = "compaction", .text = "cannot compact the log 'cfg'"};
+	struct service_state state = {.leader = 1, .certificate_until_s = 1, .server_health = &told};
+	judge(&state, "compaction", true);
+	assert_string_equal(health.text, told.text);
+	state.certificate_of_mount = true;
+	judge(&state, "certificate", true);
+	judge(&(struct service_state){.no_server = "refused", .server_health = &told}, "no_server", false);
+}
+
 static void a_certificate_is_told_with_its_day(void **unused)
 {
 	(void)unused;
@@ -176,6 +188,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(the_worst_is_named_and_only_some_of_it_keeps_appends_away),
 		cmocka_unit_test(every_condition_has_a_name_and_keeps_health_from_ok),
+		cmocka_unit_test(a_client_takes_its_servers_word_unless_it_has_trouble_of_its_own),
 		cmocka_unit_test(a_certificate_is_told_with_its_day),
 		cmocka_unit_test(voters_that_cannot_be_reached_are_told_with_what_may_yet_be_lost),
 		cmocka_unit_test(names_of_any_length_find_room),

@@ -39,6 +39,8 @@ static void fail(struct call *call, int error)
 	if (!command->only_asks)
 		call->outcome = service_unknown(error) ? "unknown" : "refused";
 	gate_explain(&call->caller, &command->command, error, call->log.id, &cause);
+	if (cause.refusal == REFUSAL_NO_RECORD_YET) /* the usual cause of ENOENT, but no command asks for a record */
+		clog_error_refuse(&cause, REFUSAL_NO_SUCH_LOG);
 	call_refuse_for(call, &cause);
 }
 

@@ -218,13 +218,13 @@ static void the_state_tells_of_this_member_alone(void **state)
 	assert_int_equal(members[0].lag, 0);
 	/* Where there is no room for it, it is counted all the same. */
 	assert_int_equal(service_members(member.service, NULL, 0), 1);
-	/* What is on its way to disk is behind. */
+	/* A leader lags behind nobody, although its last entry is still on its way to disk. */
 	struct sent sent = {0};
 	member_send_text(&member, &sent, "y");
 	host_turn(&member.host);
 	assert_int_equal(service_members(member.service, members, 3), 1);
 	assert_int_equal(members[0].match, 2);
-	assert_int_equal(members[0].lag, 1);
+	assert_int_equal(members[0].lag, 0);
 	member_finish(&member);
 }
 

@@ -144,7 +144,7 @@ static void only_two_errors_stand_for_what_may_yet_be_found(void **state)
 		const struct refusal_row *meaning = http_status_of(-error);
 		assert_int_equal(service_unknown(meaning->code), error == ETIMEDOUT || error == ECONNABORTED);
 		assert_in_range(meaning->http, 400, 599);
-		assert_true(strlen(meaning->sentence) > 0 && strlen(meaning->advice) > 0);
+		assert_true(strlen(meaning->sentence) > 0 && strlen(meaning->http_advice) > 0);
 	}
 }
 

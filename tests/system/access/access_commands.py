@@ -359,7 +359,8 @@ class Rights(member.MemberTest):
 
     def test_grpc(self):
         self.try_all("grpc")
-        changing = found_in("service/command.c", r'^\tROW\(\w+, "(\w+)", .*, (?!NOBODY|PRODUCE)[A-Z_]+, false,')
+        changing = found_in("service/commands.def",
+                            r'^COMMAND\(\w+, "(\w+)", [^,]+, \w+, (?!NOBODY|PRODUCE)\w+, (?![^()]*READ_ONLY)')
         self.assertEqual(set(changing) - {event["command"] for event in self.events(0, "admin_")}, {"configure"})
 
     def test_kafka(self):
@@ -425,7 +426,7 @@ class Completeness(unittest.TestCase):
         commands = found_in("cmd/tool/commands.def", r'^COMMAND\(\w+, "(\w+)", \w+, REMOTE.*\n((?:(?!COMMAND).*\n)*)')
         forms = {f"{name} {verb}".strip() for name, rest in commands for verb in re.findall(r'FORM\("([a-z]*)', rest)}
         missing = {form for form in forms if not any(call.startswith(form + " ") for call in run)}
-        self.assertEqual(missing, {"mount", "bench"})  # the one has its own test, and the other appends for seconds
+        self.assertEqual(missing, {"mount", "report", "bench"})  # two have their own tests, and bench appends for seconds
 
 
 if __name__ == "__main__":

@@ -32,8 +32,9 @@ class Warnings(AllInterfacesTest):
     def test_printing_to_a_pipe(self):
         self.said("clog reader create log/r; seq 200000 >> mnt/log/lines")
         self.assertEqual(self.said("clog read --reader log/r -n 1 | cat"), "")
-        self.assertEqual(self.said("clog read --reader log/r -n 1 > file", person=True), "")
-        self.assertIn("done once they are in the pipe", self.said("clog read --reader log/r -n 1 | cat", True))
+        typed = "unset CLOG_TERMINAL; script -qec 'clog read --reader log/r -n 1 {}' /dev/null >&2"
+        self.assertEqual(self.said(typed.format("> file")), "")
+        self.assertIn("done once they are in the pipe", self.said(typed.format("| cat")))
         self.assertRegex(self.said("clog read --reader log/r | read line"), r"has left \d+ bytes in the pipe")
 
     def test_an_option_that_is_given_twice(self):

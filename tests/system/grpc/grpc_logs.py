@@ -104,7 +104,8 @@ class Logs(ServedTest):
         for place, name in enumerate(order):
             self.assertEqual(next(answers).offset, 1 + order[:place].count(name))
         self.assertEqual(self.refused(StatusCode.NOT_FOUND, next, answers),
-                         {"said": "the log 'none' does not exist", "clog-outcome": "refused", "clog-errno": "EIDRM"})
+                         {"said": "the log 'none' does not exist", "clog-outcome": "refused", "clog-errno": "EIDRM",
+                          "clog-refusal": "NO_SUCH_LOG"})
         for name in names:
             self.assertEqual(self.clients[1].clog.Command(clog_pb2.CommandRequest(kind=END, log=name)).value, 21)
             found = self.clients[1].log.Consume(log_pb2.ConsumeRequest(log=name, offset=20))

@@ -4,6 +4,7 @@ import search_path  # noqa: F401
 import member
 from cluster import clog
 from mount_later import Mounts
+from wait import until
 
 SETUP = """mkdir orders plain cfg beats drop drop/readers/r orders/readers/r; echo yes > cfg/compact
             echo yes > beats/compact; echo yes > beats/expire_keys; echo a > beats/keys/a; echo a > beats/keys/b
@@ -25,7 +26,7 @@ MISTAKES = [
     ("head -c 65536 /dev/zero > ../piece; cp ../piece plain/append",
      "dd if=/dev/zero of=plain/append bs=64K count=2 status=none", "plain/append: .*in pieces"),
     ("echo job > drop/keys/1001", "set -C; echo job > drop/keys/1002", "drop/keys/1002: 'set -C' guards nothing"),
-    ("echo x > cfg/keys/host", "echo x > plain/keys/host", "plain/keys/host: .*made no key"),
+    ("echo x > cfg/keys/host", "echo x > plain/keys/host", "plain/keys/host: .*makes no key"),
     ("touch cfg/keys/new; touch cfg/keys/colour", "false > cfg/keys/colour || :",
      "cfg/keys/colour: the key is now empty"),
     ("{ echo a; echo b; } > cfg/keys/list", "{ echo a; echo x > /dev/null; echo b; } > cfg/keys/list",
@@ -40,23 +41,27 @@ MISTAKES = [
 
 
 class AtAMember(Mounts):
-    def lines_after(self, script):
-        before = self.sh(f"cat {self.top}/status/errors").splitlines()
+    def errors(self):
+        return [line for line in self.sh(f"cat {self.top}/status/errors").splitlines() if ": no such key" not in line]
+
+    def lines_after(self, script, warns=False):
+        def new():
+            return [line.split(" ", 1)[1] for line in self.errors() if line not in before]
+        before = self.errors()
         self.sh(f"cd {self.top}; set -e; {script}")
-        return [line.split(" ", 1)[1] for line in self.sh(f"cat {self.top}/status/errors").splitlines()
-                if line not in before and ": no such key" not in line]
+        return until(new, what="there is a line") if warns else new()  # some closes return before their commit
 
     def test_each_mistake_succeeds_and_gets_one_warning(self):
         self.assertEqual(self.lines_after(f"CLOG={clog()}; {SETUP}"), [])
         for correct, mistake, pattern in MISTAKES:
             with self.subTest(mistake):
                 self.assertEqual(self.lines_after(correct), [])
-                (line,) = self.lines_after(mistake)
-                self.assertRegex(line.replace("warning: ", "", 1), "^" + pattern)
+                (line,) = self.lines_after(mistake, warns=True)
+                self.assertRegex(line, "^" + pattern)
 
     def test_a_repeated_warning_pushes_out_no_refusal(self):
         self.lines_after("mkdir plain; ls plain/readers; ! rm log/stream 2>&-")
-        self.lines_after("for i in $(seq 100); do echo x > plain/keys/$i; done")
+        self.lines_after("for i in $(seq 100); do echo x > plain/keys/$i; done", warns=True)
         self.assertRegex(self.sh(f"cat {self.top}/status/errors"), r"^\S+ log/stream: .*\n\S+ plain/keys/.*\n$")
 
 

@@ -139,7 +139,7 @@ class Work(WorkTest):
         until(lambda: [(row.whole, row.worker) for row in self.admin.ListHolders(named()).holders]
               == [(True, "cert:app")], what="the leader names the holder")
         holder.close()
-        self.assertEqual(self.run_program([*self.command, "read", "--reader=r"]), b"025")
+        self.assertEqual(self.run_program([*self.command, "read", "--reader=r"], quiet=False), b"025")
 
         self.admin.MoveReader(named(offset=4))
         self.deliver(attempts=3, dead_letter="failed", timeout_ns=300 * 10**6)

@@ -47,7 +47,7 @@ class OpenJobs(JobsTest):
             until(lambda: self.admin.HoldReader(request).held, what="it is refused")
         request.release = True
         self.admin.HoldReader(request)
-        self.assertEqual(self.clog("read", "--reader", "r").split(),
+        self.assertEqual(self.clog("read", "--reader", "r", quiet=False).split(),
                          [b"a", b"c"] + [b"%d" % offset for offset in range(4, RECORDS, 2)])
         self.assertEqual(self.reader().offset, RECORDS)
 

@@ -42,7 +42,8 @@ class Settings(MemberTest):
     def on_the_mount(self):
         self.shell(f"cd mnt && echo attempts=3 timeout=none >> {DELIVERY} && printf 'age=2d' >> {RETENTION}")
         self.assert_settings("in_flight=16 retry=10s..1h delay=1m attempts=3 dead_letter=failed", "bytes=1GiB age=2d")
-        self.assert_told(self.member, "attempts=3 dead_letter=failed lifted=timeout\n")
+        self.assert_told(self.member, "attempts=3 dead_letter=failed kept=in_flight,dead_letter,retry,delay "
+                                      "lifted=timeout\n")
         with open(self.member.path(DELIVERY), "ab", buffering=0) as file:
             file.write(b"in_flight=2\n")
             self.write(DELIVERY, "in_flight=4\n")

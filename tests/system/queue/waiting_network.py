@@ -265,7 +265,7 @@ class OlderServer(LogsTest, clog_pb2_grpc.ClogServicer):
                          [b"%d" % (2 * i) for i in range(PAGE)])
         self.assertEqual(json.loads(self.clog("reader", "list", "--json"))["waiting"], PAGE)
         for words in ("reader waiting r", "reader wake r 0", "reader wake r all"):
-            self.fails(words, "does not support listing waiting jobs or waking them; upgrade it")
+            self.fails(words, "does not support the commands 'wake' and 'waiting'; upgrade it")
 
 
 if __name__ == "__main__":
