@@ -82,10 +82,23 @@ class NewKey(CredentialsTest):
         self.key = jwt.Key(keys + ".key", keys + "/a.pem")
         return super().add_member(number, "--jwt-keys", keys, *more)
 
+    def appended_at_the_leader(self):
+        metrics = member.read(self.members[1].path("status/metrics"))
+        return int(re.search(rb"^clog_appended_records_total (\d+)", metrics, re.M)[1])
+
     def test_the_leader_decides_about_a_replacement(self):
         self.use_token("old")
         self.let_lead(self.members[1])
         calls = LongCalls(self)
+
+        def all_reach_the_leader():
+            """Until a client does, a follower has the last word."""
+            connected = self.run_program(["ss", "-Htn", "state", "established", "dst", self.served(2)]).count(b"\n")
+            before = self.appended_at_the_leader()
+            calls.pass_a_record()
+            return connected >= 6 and self.appended_at_the_leader() > before
+
+        until(all_reach_the_leader, 60, "the six clients are connected to the leader")
         self.put(self.token_file, self.web_token("new", 1))
         self.set("token/old")
         calls.assert_continued_as("jwt:new")
