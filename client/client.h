@@ -122,7 +122,8 @@ int client_logs_with_readers(struct client *client, uint32_t page, client_logs_c
  * The answer is a JSON document of docs/openapi.yaml; after an error client_sentence says what was changed. */
 typedef void (*client_topics_cb)(void *arg, int status, const char *json);
 int client_topics(struct client *client, const struct service_topic_request *request, client_topics_cb cb, void *arg);
-/* Asks a server that the options name for the two parts of its ReportResponse. Returns and calls back as client_settings. */
+/* Asks a server that the options name for the two parts of its ReportResponse. Returns and calls back as
+ * client_settings. */
 typedef void (*client_report_cb)(void *arg, int status, struct service_bytes text, struct service_bytes events);
 int client_report(struct client *client, client_report_cb cb, void *arg);
 /* The name of a known reader's dead-letter log; empty if it has none, or the caller may not know it. Borrowed until the

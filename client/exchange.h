@@ -15,7 +15,8 @@ struct exchange_kind {
 	const char *older;      /* describes the versions that lack this method, for the user; NULL: all have it */
 	bool sends;             /* it has no body, but any number of messages, by exchange_send */
 	size_t answer_size_max; /* bytes of a message from the server */
-	/* A message has come, borrowed for the call. NULL: there is to be one, which waits in the exchange until its end. */
+	/* A message has come, borrowed for the call. NULL: there is to be one, which waits in the exchange until its
+	 * end. */
 	void (*message)(struct exchange *exchange, const void *data, size_t size);
 	/* It is over; its outcome says how. It may be started anew. */
 	void (*ended)(struct exchange *exchange);

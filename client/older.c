@@ -7,31 +7,31 @@
  * A * stands only where the server puts a name, and the first row that matches applies. */
 static const struct {
 	int error;
-	const char *pattern;
 	enum refusal refusal;
+	const char *pattern;
 } rows[] = {
-	{EACCES, "authentication required: *", REFUSAL_NO_CREDENTIALS},
-	{EACCES, "invalid token: *", REFUSAL_BAD_TOKEN},
-	{EACCES, "*, because it was revoked", REFUSAL_BAD_TOKEN},
-	{EACCES, "*the token '*' lacks the right *", REFUSAL_TOKEN_LACKS_RIGHT},
-	{EACCES, "*the token '*' has no rights*", REFUSAL_TOKEN_LACKS_RIGHT},
-	{EACCES, "the token *", REFUSAL_BAD_TOKEN},
-	{EACCES, "*; *", REFUSAL_PERMISSION_DENIED}, /* a local or anonymous user gets the server's advice */
-	{EACCES, "* lacks the right *", REFUSAL_RIGHT_MISSING},
-	{EACCES, "* has no rights*", REFUSAL_RIGHT_MISSING},
-	{EAGAIN, "this member has not loaded *", REFUSAL_NOT_READY},
-	{EAGAIN, "* uses the most", REFUSAL_LIMIT_REACHED},
-	{EINVAL, "the offset is past the end of the log", REFUSAL_OFFSET_PAST_END},
-	{EINVAL, "the log has no record at that offset yet", REFUSAL_OFFSET_PAST_END},
-	{EINVAL, "*the topic already has * partitions, and the number cannot be reduced", REFUSAL_FEWER_PARTITIONS},
-	{ENOENT, "the topic '*' does not exist", REFUSAL_NO_SUCH_TOPIC},
-	{ENOENT, "the topic '*' has no group '*'", REFUSAL_NO_SUCH_GROUP},
-	{EBUSY, "*the group '*' is active; *", REFUSAL_GROUP_ACTIVE},
-	{EIDRM, "the log '*' does not exist", REFUSAL_NO_SUCH_LOG},
-	{EIDRM, "the log '*' has no reader '*'", REFUSAL_NO_SUCH_READER},
-	{EIDRM, "the reader was removed", REFUSAL_READER_REMOVED},
-	{ENOSPC, "too many cluster settings, *", REFUSAL_SETTINGS_FULL},
-	{ESHUTDOWN, "this member was removed from the cluster", REFUSAL_MEMBER_REMOVED},
+	{EACCES, REFUSAL_NO_CREDENTIALS, "authentication required: *"},
+	{EACCES, REFUSAL_BAD_TOKEN, "invalid token: *"},
+	{EACCES, REFUSAL_BAD_TOKEN, "*, because it was revoked"},
+	{EACCES, REFUSAL_TOKEN_LACKS_RIGHT, "*the token '*' lacks the right *"},
+	{EACCES, REFUSAL_TOKEN_LACKS_RIGHT, "*the token '*' has no rights*"},
+	{EACCES, REFUSAL_BAD_TOKEN, "the token *"},
+	{EACCES, REFUSAL_PERMISSION_DENIED, "*; *"}, /* a local or anonymous user gets the server's advice */
+	{EACCES, REFUSAL_RIGHT_MISSING, "* lacks the right *"},
+	{EACCES, REFUSAL_RIGHT_MISSING, "* has no rights*"},
+	{EAGAIN, REFUSAL_NOT_READY, "this member has not loaded *"},
+	{EAGAIN, REFUSAL_LIMIT_REACHED, "* uses the most"},
+	{EINVAL, REFUSAL_OFFSET_PAST_END, "the offset is past the end of the log"},
+	{EINVAL, REFUSAL_OFFSET_PAST_END, "the log has no record at that offset yet"},
+	{EINVAL, REFUSAL_FEWER_PARTITIONS, "*the topic already has * partitions, and the number cannot be reduced"},
+	{ENOENT, REFUSAL_NO_SUCH_TOPIC, "the topic '*' does not exist"},
+	{ENOENT, REFUSAL_NO_SUCH_GROUP, "the topic '*' has no group '*'"},
+	{EBUSY, REFUSAL_GROUP_ACTIVE, "*the group '*' is active; *"},
+	{EIDRM, REFUSAL_NO_SUCH_LOG, "the log '*' does not exist"},
+	{EIDRM, REFUSAL_NO_SUCH_READER, "the log '*' has no reader '*'"},
+	{EIDRM, REFUSAL_READER_REMOVED, "the reader was removed"},
+	{ENOSPC, REFUSAL_SETTINGS_FULL, "too many cluster settings, *"},
+	{ESHUTDOWN, REFUSAL_MEMBER_REMOVED, "this member was removed from the cluster"},
 };
 
 enum refusal older_refusal(int code, const char *sentence)

@@ -133,7 +133,9 @@ size_t requests_pack(struct service *service, const struct service_command *comm
 	case SERVICE_FIND_LOCKS:
 	case SERVICE_CONFIGURE:
 		return pack_log(command, log, body);
-		SERVICE_FLAG_CASES
+		/* clang-format off */
+	SERVICE_FLAG_CASES
+		/* clang-format on */
 		return command->kind == SERVICE_WHOLE_PARTS ? pack_log(command, log, body)
 		                                            : pack_reader(service, command, log, body);
 	case SERVICE_CREATE_READER:

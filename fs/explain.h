@@ -46,8 +46,8 @@ void explain_answer(struct fuse_req *req, int error, const char *cause);
 /* Writes a line ahead of the answer, for a refusal that may have no request any more, such as a late commit. The cause
  * may be NULL, and so may the path if it is that of the node. */
 void explain_note(struct fs *fs, uid_t user, uint64_t node, const char *path, int error, const char *cause);
-/* Warns of a request that has succeeded, but is probably a mistake. `name` is one in the folder `node`, or NULL. The line
- * replaces the user's earlier one with the same format and log, so that a busy program pushes out no refusal. */
+/* Warns of a request that has succeeded, but is probably a mistake. `name` is one in the folder `node`, or NULL. The
+ * line replaces the user's earlier one with the same format and log, so that a busy program pushes out no refusal. */
 __attribute__((format(printf, 5, 6))) void explain_warn(struct fs *fs, uid_t user, uint64_t node, const char *name,
                                                         const char *format, ...);
 /* A request looks this name up. That settles an earlier miss: it either finds the name, or gets a new line. */

@@ -27,9 +27,9 @@ struct refusal_row {
 	const char *sentence;    /* without a full stop; the place of the failure may word it with names and numbers */
 	int http, grpc;          /* the statuses; 0 in a CAUSE: those of its errno */
 	const char *http_advice; /* the next step for an HTTP client; NULL in a CAUSE: that of its errno */
-	/* The next step for a user of `clog`, or NULL. {log} stands for the log's name, and {command} for a space and the
-	 * command's name. The user may only have mistyped --log or --server. So advice first offers a way to look, names
-	 * the log in any command that changes it, and says what such a command destroys. */
+	/* The next step for a user of `clog`, or NULL. {log} stands for the log's name, and {command} for a space and
+	 * the command's name. The user may only have mistyped --log or --server. So advice first offers a way to look,
+	 * names the log in any command that changes it, and says what such a command destroys. */
 	const char *advice;
 };
 

@@ -52,8 +52,8 @@ void clog_close(struct clog_log *log);
 /* What was wrong when the last call failed, for a person: which server, and what it said; may be empty. Valid until the next
  * call. */
 const char *clog_sentence(const struct clog_log *log);
-/* The name of that cause, for a program: "NO_SUCH_KEY". docs/reference/errors.md lists them. Static; empty if the last call
- * has succeeded, or the cause has no name. Later versions may give a more exact name. */
+/* The name of that cause, for a program: "NO_SUCH_KEY". docs/reference/errors.md lists them. Static; empty if the last
+ * call has succeeded, or the cause has no name. Later versions may give a more exact name. */
 const char *clog_refusal(const struct clog_log *log);
 /* Whether an append that failed so may yet be found in the log: 1 or 0. */
 int clog_unknown(int error);

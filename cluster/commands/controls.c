@@ -93,7 +93,8 @@ struct control command_control(const struct service_command *command)
 	case SERVICE_COMPRESS:      return CONTROL(COMPRESS, .on = command->on);
 	case SERVICE_IDS:           return CONTROL(IDS, .window_ms = command->window_ms);
 	case SERVICE_CONFIGURE:     return configs_control(command);
-	case SERVICE_PLACES:        return CONTROL(PLACES, .value = command->places.rows, .value_size = command->places.size);
+	case SERVICE_PLACES:        return CONTROL(PLACES, .value = command->places.rows,
+	                                           .value_size = command->places.size);
 	/* The leader answers these from its memory. */
 	case SERVICE_FENCE:         return OF_LOG(FENCE, .token = command->lock_token);
 	case SERVICE_BREAK_LOCKS:   return break_control(command);

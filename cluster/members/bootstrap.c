@@ -32,8 +32,8 @@ void bootstrap_asked(struct cluster *cluster, const struct message *message)
 	}
 }
 
-/* Lists the members that this one has to wait for in `awaited`. Returns the first one's address, or NULL if it can found
- * the cluster now. */
+/* Lists the members that this one has to wait for in `awaited`. Returns the first one's address, or NULL if it can
+ * found the cluster now. */
 static const char *find_missing(struct cluster *cluster)
 {
 	char *const *const seeds = cluster->members.seeds;

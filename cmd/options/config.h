@@ -58,7 +58,8 @@ struct config {
 	char level[CONFIG_NAME_SIZE];
 };
 
-/* Reads the file, and applies portable_locate. Errors: the file system's; -EFBIG past CONFIG_FILE_SIZE_MAX; and as config_parse. */
+/* Reads the file, and applies portable_locate. Errors: the file system's; -EFBIG past CONFIG_FILE_SIZE_MAX; and as
+ * config_parse. */
 int config_load(struct config *config, const char *path, struct clog_error *err);
 
 /* Takes the text of a file; path is for the sentences. Returns -EINVAL, with a sentence that names the file, the line

@@ -4,8 +4,8 @@
 
 #include <stdio.h>
 
-/* Writes an event's line without its newline, and then one. Values that may have a key, or bytes of a record, of a job's
- * output or of a request, become "...". Any other line is written as it is. */
+/* Writes an event's line without its newline, and then one. Values that may have a key, or bytes of a record, of a
+ * job's output or of a request, become "...". Any other line is written as it is. */
 void redact_line(const char *line, FILE *stream);
 
 #endif

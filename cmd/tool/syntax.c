@@ -91,7 +91,8 @@ static int count_spare(enum syntax_command command, int argc, char *argv[])
 	return count - (command == COMMAND_LOG ? 2 : 1);
 }
 
-/* The last value of an option counts. A wrapper may rely on that, so scripts hear only of a reader or command that is lost. */
+/* The last value of an option counts. A wrapper may rely on that, so scripts hear only of a reader or command that is
+ * lost. */
 static void warn_of_repeat(int option)
 {
 	struct clog_error warning;

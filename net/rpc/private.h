@@ -335,7 +335,8 @@ void call_reply_end(struct call *call, size_t size);
 /* These end the call, unless it is done already. A failure always has a name, for the trailer clog-refusal. */
 void call_succeed(struct call *call);
 /* With the status and errno that a negative errno of the service comes to; and with the cause that gate_explain finds,
- * with a sentence that words the errno's usual cause, with another cause (NULL: its usual sentence), or with `cause`. */
+ * with a sentence that words the errno's usual cause, with another cause (NULL: its usual sentence), or with
+ * `cause`. */
 void call_fail(struct call *call, int error);
 void call_refuse(struct call *call, int error, const char *message);
 void call_refuse_as(struct call *call, enum refusal refusal, const char *message);

@@ -102,8 +102,9 @@ const char *gate_space_cause(const struct gate_caller *caller, int status, uint3
  * the callback of the request that failed. */
 const char *gate_space_refusal(const struct gate_caller *caller, int status, uint32_t log,
                                char text[SERVICE_HEALTH_SIZE]);
-/* Sets `cause` to the best name and sentence that the caller may see for a request that the service has just refused: from
- * gate_limit, service_explain or gate_space_refusal. `command` is NULL for other requests; `log` is the log's id. */
+/* Sets `cause` to the best name and sentence that the caller may see for a request that the service has just refused:
+ * from gate_limit, service_explain or gate_space_refusal. `command` is NULL for other requests; `log` is the log's
+ * id. */
 void gate_explain(const struct gate_caller *caller, const struct service_command *command, int status, uint32_t log,
                   struct clog_error *cause);
 /* Like service_health, but the text about a full disk includes gate_space_cause. */

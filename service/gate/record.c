@@ -117,7 +117,9 @@ static struct observe_field *put_arguments(struct observe_field *next, const str
 	case SERVICE_SKIP:
 		return put(next, NUMBER("offset", command->offset), NONE);
 	case SERVICE_COMPRESS:
-		SERVICE_FLAG_CASES
+		/* clang-format off */
+	SERVICE_FLAG_CASES
+		/* clang-format on */
 		return put(next, NUMBER("on", command->on), NONE);
 	/* clang-format off */
 	case SERVICE_CREATE_LOG: case SERVICE_REMOVE_LOG: /* these have no arguments, and the rest has no event */

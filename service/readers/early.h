@@ -17,7 +17,8 @@ const char *service_early_for_reader(const struct service_log *log, const struct
 const char *service_early_for_hold(struct service *service, const struct service_hold *hold,
                                    const struct service_record *record, uint64_t now_ns);
 
-/* Whether the reader is set up for workers. A consumer that acknowledges by reading then finishes jobs that never ran. */
+/* Whether the reader is set up for workers. A consumer that acknowledges by reading then finishes jobs that never
+ * ran. */
 bool service_early_finishes_jobs(const struct service_reader *reader);
 
 #endif

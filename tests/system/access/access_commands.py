@@ -426,7 +426,7 @@ class Completeness(unittest.TestCase):
         commands = found_in("cmd/tool/commands.def", r'^COMMAND\(\w+, "(\w+)", \w+, REMOTE.*\n((?:(?!COMMAND).*\n)*)')
         forms = {f"{name} {verb}".strip() for name, rest in commands for verb in re.findall(r'FORM\("([a-z]*)', rest)}
         missing = {form for form in forms if not any(call.startswith(form + " ") for call in run)}
-        self.assertEqual(missing, {"mount", "report", "bench"})  # two have their own tests, and bench appends for seconds
+        self.assertEqual(missing, {"mount", "report", "bench"})  # two have their own tests; bench takes seconds
 
 
 if __name__ == "__main__":

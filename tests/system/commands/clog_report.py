@@ -38,7 +38,8 @@ class Report(AllInterfacesTest):
         version = self.clog("--version").split()[1].decode()
         self.assertRegex(report["clog report"], rf"clog +{version} \(commit \S+\)\nkernel +Linux ")
         self.assertRegex(report["status"], r"(?s)health +ok\n.*n3")
-        self.assertRegex(report["member n1"], rf"(?s)clogd +{version}.*{re.escape(platform.release())}.*filesystem +\w+ ")
+        self.assertRegex(report["member n1"],
+                         rf"(?s)clogd +{version}.*{re.escape(platform.release())}.*filesystem +\w+ ")
         self.assertIn(self.member.data, report["options"])
         self.assertRegex(report["settings"], r"log mail first=0 next=\d+ age=7d\nreader mail/workers .*attempts=1")
         self.assertRegex(report["metrics"], r"(?m)^clog_\w+ [1-9]")

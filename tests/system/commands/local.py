@@ -80,7 +80,8 @@ class Local(member.MemberTest):
 
     def test_the_folders_of_cluster_init_work_as_they_are(self):
         self.clog("cluster", "init", "--portable", *HOSTS)
-        for name, inside, config in ("n1", "n1", "clogd.yaml"), ("n2", ".", "n2/clogd.yaml"), ("n3", "admin", "../n3/clogd.yaml"):
+        for name, inside, config in (("n1", "n1", "clogd.yaml"), ("n2", ".", "n2/clogd.yaml"),
+                                     ("n3", "admin", "../n3/clogd.yaml")):
             child = self.spawn(["clogd", "--config", config], cwd=f"{self.folder}/{inside}", env=self.environment,
                                stderr=subprocess.DEVNULL)
             self.addCleanup(self.stop, child)
@@ -91,7 +92,7 @@ class Local(member.MemberTest):
         load = self.spawn(["clog", "bench", "--seconds", "1h"], env=self.environment, stdout=subprocess.DEVNULL)
         self.addCleanup(self.stop, load)
         for _ in range(50):
-            members = [json.loads(line) for line in self.clog("--tls", "admin", "member", "list", "--json").splitlines()]
+            members = list(map(json.loads, self.clog("--tls", "admin", "member", "list", "--json").splitlines()))
             self.assertLessEqual({one["lag"] for one in members if one["state"] == "leader"}, {0}, members)
 
     def test_a_member_without_grpc_answers_by_the_callers_user_and_over_a_hand_over(self):
