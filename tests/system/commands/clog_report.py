@@ -1,7 +1,10 @@
 """clog report has what a bug report needs, also without a leader or a server, and no secret and no record."""
 
+import os
+import pathlib
 import platform
 import re
+import unittest.mock
 
 import search_path  # noqa: F401
 import member
@@ -63,6 +66,14 @@ class Report(AllInterfacesTest):
         report = self.sections("--server", f"{self.net}.9")
         self.assertIn("check that clogd is running", report["status"])
         self.assertIn("kernel", report["clog report"])
+
+    def test_the_journal_helps_when_no_member_runs(self):
+        program = pathlib.Path(self.member.folder, "journalctl")
+        program.write_text(f"#!/bin/sh\necho \"$*\"; echo 'time=1 event=key_failed key={PRIVATE} log=cfg'\n")
+        program.chmod(0o755)
+        with unittest.mock.patch.dict(os.environ, PATH=f"{program.parent}:{os.environ['PATH']}"):
+            journal = self.sections("--tls", "none")["this machine's journal"]
+        self.assertRegex(journal, "--identifier=clogd.*\ntime=1 event=key_failed key=... log=cfg\n$")
 
 
 if __name__ == "__main__":
