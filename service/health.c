@@ -132,9 +132,10 @@ static void find_weak(struct service *service, const struct service_member *memb
 		if (service->weak_condition != SERVICE_WELL &&
 		    !(service->weak_condition == SERVICE_CUT_OFF && members[i].condition == SERVICE_HELD_UP))
 			continue;
-		if (members[i].role == SERVICE_VOTER ||
-		    (members[i].condition == SERVICE_JOINING && service->voters < SPARING_VOTERS)) {
-			service->weak_condition = members[i].condition;
+		const bool votes = members[i].role == SERVICE_VOTER, joins = members[i].condition == SERVICE_JOINING;
+		if (votes || (joins && service->voters < SPARING_VOTERS)) {
+			/* A voter that last reported that it is joining had not yet learned of its promotion. */
+			service->weak_condition = votes && joins ? SERVICE_CATCHING_UP : members[i].condition;
 			memcpy(service->weak, members[i].name, sizeof service->weak);
 		}
 	}

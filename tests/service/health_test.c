@@ -170,6 +170,22 @@ static void voters_that_cannot_be_reached_are_told_with_what_may_yet_be_lost(voi
 	expect(&service, "ok", "ok");
 }
 
+static void a_voter_that_does_not_know_of_its_promotion_is_catching_up(void **unused)
+{
+	(void)unused;
+	struct service service = {.ops = &ops};
+	set_member(0, SERVICE_VOTER, SERVICE_LEADER);
+	set_member(1, SERVICE_VOTER, SERVICE_FOLLOWER);
+	set_member(2, SERVICE_STANDBY, SERVICE_FOLLOWER);
+	members[2].condition = SERVICE_JOINING;
+	expect(&service, "voter_behind",
+	       "member 'n3' has joined but is not a voter yet; keep all other members running");
+	members[2].role = SERVICE_VOTER;
+	expect(&service, "voter_behind", "member 'n3' is catching up; keep all other members running");
+	members[2].condition = SERVICE_WELL;
+	expect(&service, "ok", "ok");
+}
+
 static void names_of_any_length_find_room(void **unused)
 {
 	(void)unused;
@@ -191,6 +207,7 @@ int main(void)
 		cmocka_unit_test(a_client_takes_its_servers_word_unless_it_has_trouble_of_its_own),
 		cmocka_unit_test(a_certificate_is_told_with_its_day),
 		cmocka_unit_test(voters_that_cannot_be_reached_are_told_with_what_may_yet_be_lost),
+		cmocka_unit_test(a_voter_that_does_not_know_of_its_promotion_is_catching_up),
 		cmocka_unit_test(names_of_any_length_find_room),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);

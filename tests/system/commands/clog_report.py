@@ -25,6 +25,11 @@ USE = f"""clog queue create mail --attempts 1; echo {PRIVATE} >> mnt/mail/append
 
 
 class Report(AllInterfacesTest):
+    def setUp(self):
+        super().setUp()
+        until(lambda: all(read(one.path("status/health")) == b"ok\n" for one in self.members), 60,
+              "the new voters have reported")
+
     def add_member(self, number, *more):
         return super().add_member(number, "--trace", f"http://{self.net}.1:4318/{PRIVATE}", *more)
 

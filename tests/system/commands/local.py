@@ -88,7 +88,7 @@ class Local(member.MemberTest):
             until(lambda: member.mounts(f"{self.folder}/{name}/mnt"), what="it mounts in its own folder")
             self.assertTrue(os.path.isdir(f"{self.folder}/{name}/data"))
         self.await_voters(3)
-        self.assertRegex(self.clog("--tls", "admin", "status"), "health +ok")
+        until(lambda: re.search("health +ok", self.clog("--tls", "admin", "status")), 60, "all voters have reported")
         load = self.spawn(["clog", "bench", "--seconds", "1h"], env=self.environment, stdout=subprocess.DEVNULL)
         self.addCleanup(self.stop, load)
         for _ in range(50):
