@@ -209,8 +209,8 @@ struct service_command {
 	uint64_t member;
 	const char *name; /* of a log, a new reader, or the group of a COMMIT */
 	struct pool_user user; /* the principal that has asked; gate_judge and gate_commit set it */
-	struct clog_error
-		*cause; /* NULL, or where a client puts the server's refusal; its code is 0 if there is none */
+	/* If this is not NULL, a client stores the server's refusal here. Without a refusal, its code is 0. */
+	struct clog_error *cause;
 	/* The arguments. Check the kind before you read one. The largest is first, so an initializer zeroes all. */
 	union {
 		struct service_delivery delivery; /* DELIVERY */

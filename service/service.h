@@ -106,8 +106,8 @@ struct service_state {
 	const char *full_cause;
 	uint32_t disk_reader; /* at a member: the id of the reader that is to blame if the disk is full; 0: none */
 	const char *awaited;  /* the addresses that a member waits for to found a cluster, borrowed likewise; or NULL */
-	const struct service_health
-		*server_health; /* at a client: its server's, borrowed likewise; NULL if that is ok */
+	/* At a client: the health of its server, borrowed likewise. It is NULL if the server's health is ok. */
+	const struct service_health *server_health;
 };
 void service_state(struct service *service, struct service_state *state);
 
