@@ -111,6 +111,8 @@ static void serve(struct mounted *m, const struct fs_options *options, int comma
 	uv_loop_init(&server.loop);
 	errand_open(&server.loop);
 	turn_open(&server.loop);
+	if (m->clock_ns != NULL)
+		turn_use_clock(m->clock_ns);
 	fake_start(m->fake, &server.loop);
 	uv_pipe_init(&server.loop, &server.commands, 0);
 	server.commands.data = &server;
@@ -380,6 +382,20 @@ void assert_text(struct mounted *m, const char *name, const char *text)
 	found[size] = '\0';
 	close(fd);
 	assert_string_equal(found, text);
+}
+
+/* Before Linux 5.16 wchan may say only 0. */
+void await_sleep(pid_t pid)
+{
+	char path[64], text[64] = "";
+	for (int i = 0; i < 1000000 && strstr(text, "request_wait") == NULL; i++) {
+		snprintf(path, sizeof path, "/proc/%d/%s", (int)pid, i % 2 == 0 ? "wchan" : "stack");
+		FILE *file = fopen(path, "re");
+		text[file == NULL ? 0 : fread(text, 1, sizeof text - 1, file)] = '\0';
+		if (file != NULL)
+			fclose(file);
+	}
+	assert_non_null(strstr(text, "request_wait"));
 }
 
 #define FROM_CLOSE 0x80 /* added to the errno in a writer's exit status */

@@ -30,6 +30,7 @@ struct mounted {
 	pid_t server;                       /* 0 while there is none */
 	bool killed;                        /* by mounted_kill: it could not clean up */
 	void (*prepare)(struct mounted *m); /* what the server does before it mounts; NULL for nothing */
+	uint64_t (*clock_ns)(void);         /* by which the server times its turns; NULL for the real one */
 	int commands, reports;
 	struct clog_error *err; /* shared: why the server could not mount */
 	char paths[8][512];
@@ -71,6 +72,8 @@ const char *at(struct mounted *m, const char *name);
 int open_at(struct mounted *m, const char *name, int flags);
 /* Reads all of a file as text. */
 void assert_text(struct mounted *m, const char *name, const char *text);
+/* Waits until a process sleeps in the kernel for the mount's answer. */
+void await_sleep(pid_t pid);
 /* What a call that returned -1, or not, gave: 0 or errno. */
 #define ERRNO(call) ((call) == -1 ? errno : 0)
 

@@ -42,20 +42,6 @@ static int reader_join(pid_t pid)
 	return WIFEXITED(status) ? WEXITSTATUS(status) : -WTERMSIG(status);
 }
 
-/* Waits until the process sleeps in the kernel, in its read. Before Linux 5.16 wchan may say only 0. */
-static void await_sleep(pid_t pid)
-{
-	char path[64], text[64] = "";
-	for (int i = 0; i < 1000000 && strstr(text, "request_wait") == NULL; i++) {
-		snprintf(path, sizeof path, "/proc/%d/%s", (int)pid, i % 2 == 0 ? "wchan" : "stack");
-		FILE *file = fopen(path, "re");
-		text[file == NULL ? 0 : fread(text, 1, sizeof text - 1, file)] = '\0';
-		if (file != NULL)
-			fclose(file);
-	}
-	assert_non_null(strstr(text, "request_wait"));
-}
-
 static void it_gives_what_is_appended_from_its_opening_on(void **state)
 {
 	struct mounted *m = *state;

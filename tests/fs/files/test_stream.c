@@ -1,11 +1,14 @@
+#include "base/turn/turn.h"
 #include "tests/fs/mounted.h"
 
 #include <errno.h>
 #include <fcntl.h>
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 static void it_is_all_records_joined(void **state)
@@ -229,6 +232,63 @@ static void more_readers_than_places_to_read_ahead_get_their_own_bytes(void **st
 	close(fd);
 }
 
+#define CROWD 64
+
+static const struct fake *timed_fake;
+
+/* Each read of the service takes the background's least slice, and nothing else takes any time. */
+static uint64_t clock_of_reads(void)
+{
+	return (uint64_t)timed_fake->reads * TURN_GLANCE_NS;
+}
+
+static uint64_t count_turns(struct mounted *m)
+{
+	static const char name[] = "\nclog_turns_total ";
+	FILE *file = fopen(at(m, "status/metrics"), "re");
+	char *page = NULL;
+	size_t size = 0;
+	assert_non_null(file);
+	assert_true(getdelim(&page, &size, '\0', file) > 0);
+	fclose(file);
+	const char *line = strstr(page, name);
+	assert_non_null(line);
+	const uint64_t turns = strtoull(line + strlen(name), NULL, 10);
+	free(page);
+	return turns;
+}
+
+/* The reads wait in the kernel in the order of their pieces, so the next is always at hand, and is fetched ahead. */
+static void a_read_that_uses_up_the_background_s_slice_ends_the_turn(void **state)
+{
+	struct mounted *m = *state;
+	pid_t readers[CROWD];
+	int status;
+	timed_fake = m->fake;
+	m->clock_ns = clock_of_reads;
+	assert_int_equal(mounted_start(m, NULL), 0);
+	for (size_t i = 0; i <= CROWD; i++)
+		fake_add(m->fake, piece, PIECE);
+	const int fd = open_at(m, "log/stream", O_RDONLY);
+	const uint64_t before = count_turns(m);
+	kill(m->server, SIGSTOP);
+	assert_int_equal(waitpid(m->server, &status, WUNTRACED), m->server);
+	for (size_t i = 0; i < CROWD; i++) {
+		readers[i] = fork();
+		assert_true(readers[i] >= 0);
+		if (readers[i] == 0)
+			_exit(pread(fd, piece, PIECE, (off_t)(i * PIECE)) != PIECE);
+		await_sleep(readers[i]);
+	}
+	kill(m->server, SIGCONT);
+	for (size_t i = 0; i < CROWD; i++) {
+		assert_int_equal(waitpid(readers[i], &status, 0), readers[i]);
+		assert_int_equal(status, 0);
+	}
+	assert_in_range(count_turns(m) - before, CROWD, UINT32_MAX);
+	close(fd);
+}
+
 static void it_cannot_be_written(void **state)
 {
 	struct mounted *m = *state;
@@ -253,6 +313,8 @@ int main(void)
 		TEST(what_was_read_ahead_is_gone_with_a_trim),
 		TEST(an_error_of_reading_ahead_is_not_kept),
 		TEST(more_readers_than_places_to_read_ahead_get_their_own_bytes),
+		cmocka_unit_test_setup_teardown(a_read_that_uses_up_the_background_s_slice_ends_the_turn,
+		                                mounted_setup_unmounted, mounted_teardown),
 		TEST(it_cannot_be_written),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -94,14 +94,6 @@ class Plain(Turns):
         self.assertEqual({client.recv(12) for client in clients}, {b"HTTP/1.1 201"})
         self.assertLess(read(self.member.path("log/stream")).index(b"mine"), 15 * 900)
 
-    def test_a_reader_of_the_stream_ends_a_turn_with_each_large_read(self):
-        self.append_large(40)
-        before = self.metric("turns_total")
-        with open(self.member.path("log/stream"), "rb", buffering=0) as stream:
-            reads = sum(1 for _ in iter(lambda: stream.read(1_000_000), b""))
-        self.assertEqual(reads, 40)
-        self.assertGreaterEqual(self.metric("turns_total") - before, reads - 1)
-
     def test_kafka_answers_all_requests_that_came_in_one_piece(self):
         for number in range(200):
             os.mkdir(self.member.path(f"topic{number}"))
