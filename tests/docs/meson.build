@@ -3,6 +3,7 @@ python = find_program('/usr/bin/python3')
 test('manual_names', python, suite: 'docs', depends: clog, timeout: 120, args: ['-B', files('test_names.py'), clogd])
 test('manual_blocks', python, suite: 'docs', args: ['-B', files('test_blocks.py')])
 test('manual_tables', python, suite: 'docs', timeout: 120, args: ['-B', files('test_tables.py')])
+test('manual_limits', python, suite: 'docs', timeout: 120, args: ['-B', files('test_limits.py')])
 test('manual_routes', python, suite: ['docs', 'http'], timeout: 120, args: ['-B', files('test_routes.py'), cc.cmd_array()])
 test('manual_commands', python, suite: ['docs', 'system'], depends: clog, timeout: 400,
   args: ['-B', files('test_commands.py'), clogd])

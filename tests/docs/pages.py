@@ -28,6 +28,24 @@ def text(path):
         return file.read()
 
 
+def sources(*patterns):
+    """The files that match, joined."""
+    paths = [path for pattern in patterns for path in sorted(glob.glob(pattern, root_dir=ROOT, recursive=True))]
+    return "\n".join(text(path) for path in paths)
+
+
+def reference(name):
+    """A page of the reference."""
+    return text(f"docs/reference/{name}.md")
+
+
+def rows(name, heading):
+    """The cells of the tables directly under a heading, without their heads."""
+    section = re.search(rf"^#+ {re.escape(heading)}\n(.*?)(?=^#|\Z)", reference(name), re.M | re.S)[1]
+    body = re.sub(r"^\|.*\n\| --- .*\n", "", section, flags=re.M)
+    return [[cell.strip() for cell in line.split("|")[1:-1]] for line in body.splitlines() if line.startswith("|")]
+
+
 def guide():
     """The guide's pages, in the order of their links to the next one."""
     page = "docs/guide/install.md"
