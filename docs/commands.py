@@ -1,7 +1,8 @@
 #!/usr/bin/env python3
-"""Makes all that describes the commands and options of clog from their table, cmd/tool/commands.def.
+"""Makes all that describes the commands and options of clog from their table, cmd/tool/commands.def, and the
+options in clogd's pages from cmd/options/options.def.
 
-    docs/commands.py                writes the generated parts of docs/clog.1, docs/clog.bash and docs/reference/clog.md
+    docs/commands.py                writes the generated parts of the man pages, docs/clog.bash, clog.md and clogd.md
     docs/commands.py --check        shows how these files differ from what would be written, and fails if they do
     docs/commands.py --texts FILE   writes the texts of `clog help` as C; the build does that
 
@@ -20,6 +21,7 @@ from typing import Any, Callable, Iterable
 
 ROOT = os.path.realpath(os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 TABLE = "cmd/tool/commands.def"
+DAEMON_TABLE = "cmd/options/options.def"
 WIDTH = 100
 SPELLING = r"(?<![\w-])(?:--?[a-z][a-z-]*|-[A-Z]\b)"
 LITERAL = r"(?<![\w-])[a-z][a-z_-]*=?"  # a word that is typed as it stands
@@ -338,13 +340,14 @@ def mdoc_prose(markdown: str) -> list[str]:
     """Puts each sentence on its own line, and code in bold. Code and paths of the manual are not hyphenated."""
     markdown = unlinked(markdown).replace(" docs/", " \\%docs/")
     text = re.sub("`([^`]*)`", lambda match: "\\%\\fB" + match[1].replace("-", "\\-") + "\\fP", markdown)
-    return [("\\&" if line[0] in ".'" else "") + line for line in re.split(r"(?<=\.) |\n", text)]
+    return [("\\&" if line[0] in ".'" else "") + line for line in re.split(r"(?<=\S\.) |\n", text)]
 
 
 def mdoc_options(options: Iterable[tuple[Option, str]]) -> list[str]:
     lines = []
     for option, description in options:
         lines.append(".It " + " , ".join(mdoc_words(usage) for usage in option.usages()))
+        description = unlinked(description)
         lines += mdoc_prose(description[0].upper() + description[1:] + ".")
     return [".Bl -tag -width Ds", *lines, ".El"] if lines else []
 
@@ -494,8 +497,31 @@ def reference(table: Table, text: str) -> str:
     return text
 
 
+# ---- The pages of clogd ----
+
+def daemon_options() -> Iterable[tuple[Option, str]]:
+    """Yields each option with its default. getopt takes an optional value only after `=`."""
+    for _, (_, name, has_arg, argument, default, description) in rows(read(DAEMON_TABLE)):
+        usage = f"--{name}[={argument}]" if has_arg == "optional_argument" else f"--{name} {argument}"
+        yield Option([usage], "", description), default
+
+
+def daemon_man_page(_: Table, text: str) -> str:
+    options = ((option, option.description + (f". Default: {default}" if default else ""))
+               for option, default in daemon_options())
+    return between_marks(text, '.\\"', {"options": mdoc_options(options)})
+
+
+def daemon_reference(_: Table, text: str) -> str:
+    lines = markdown_table(["option", "default", "effect"], *([f"`{option.usages()[0]}`", default, option.description]
+                                                              for option, default in daemon_options()))
+    head, mark, rest = text.partition("<!-- docs/commands.py options -->\n\n")
+    return head + mark + "\n".join(lines) + rest[rest.index("\n\n"):]
+
+
 FILES: dict[str, Callable[[Table, str], str]] = {
-    "docs/clog.1": man_page, "docs/clog.bash": completion, "docs/reference/clog.md": reference}
+    "docs/clog.1": man_page, "docs/clog.bash": completion, "docs/reference/clog.md": reference,
+    "docs/clogd.8": daemon_man_page, "docs/reference/clogd.md": daemon_reference}
 
 
 def main(words: list[str]) -> int:
@@ -512,7 +538,7 @@ def main(words: list[str]) -> int:
         new = make(table, old)
         if new != old and words:
             print(*difflib.unified_diff(old.splitlines(), new.splitlines(), path, "made", n=0, lineterm=""), sep="\n")
-            print(f"{path} is not what docs/commands.py makes of {TABLE}: run docs/commands.py")
+            print(f"{path} is not what docs/commands.py makes of its table: run docs/commands.py")
             status = 1
         elif new != old:
             with open(os.path.join(ROOT, path), "w", encoding="utf-8") as file:

@@ -23,54 +23,18 @@ enum key { DATA, MOUNT, NAME, PEER, ADVERTISE, JOIN, TLS, TLS_MIN, GRPC, HTTP, H
 	STALE_KEYS, KAFKA, KAFKA_ADVERTISE, KAFKA_PARTITIONS, KAFKA_RETENTION, KAFKA_AUTO_CREATE, PLAINTEXT_FROM, LEVEL,
 	CONFIG, KEY_COUNT };
 /* clang-format on */
-enum { HELP = KEY_COUNT, VERSION, CHECK, RELOAD, BACKGROUND };
+enum { HELP = KEY_COUNT, VERSION, CHECK, RELOAD, BACKGROUND, OPTION_COUNT };
 
 /* What getopt_long gives for an option is past all characters, so that it can be told from a short option. */
 #define LONG 256
 #define VARIABLE_SIZE 32 /* bytes of the name of an option's variable, its NUL included */
 
 static const struct option long_options[] = {
-	{"data", required_argument, NULL, LONG + DATA},
-	{"mount", required_argument, NULL, LONG + MOUNT},
-	{"name", required_argument, NULL, LONG + NAME},
-	{"peer", required_argument, NULL, LONG + PEER},
-	{"advertise", required_argument, NULL, LONG + ADVERTISE},
-	{"join", required_argument, NULL, LONG + JOIN},
-	{"tls", required_argument, NULL, LONG + TLS},
-	{"tls-min", required_argument, NULL, LONG + TLS_MIN},
-	{"grpc", required_argument, NULL, LONG + GRPC},
-	{"http", required_argument, NULL, LONG + HTTP},
-	{"http-name", required_argument, NULL, LONG + HTTP_NAME},
-	{"jwt-keys", required_argument, NULL, LONG + JWT_KEYS},
-	{"jwt-issuer", required_argument, NULL, LONG + JWT_ISSUER},
-	{"jwt-audience", required_argument, NULL, LONG + JWT_AUDIENCE},
-	{"jwt-any-audience", optional_argument, NULL, LONG + JWT_ANY_AUDIENCE},
-	{"trace", required_argument, NULL, LONG + TRACE},
-	{"trace-sample", required_argument, NULL, LONG + TRACE_SAMPLE},
-	{"bootstrap", optional_argument, NULL, LONG + BOOTSTRAP},
-	{"guard", required_argument, NULL, LONG + GUARD},
-	{"allow-other", optional_argument, NULL, LONG + ALLOW_OTHER},
-	{"owner", required_argument, NULL, LONG + OWNER},
-	{"mode", required_argument, NULL, LONG + MODE},
-	{"append-timeout", required_argument, NULL, LONG + APPEND_TIMEOUT},
-	{"long-lines", required_argument, NULL, LONG + LONG_LINES},
-	{"inotify", required_argument, NULL, LONG + INOTIFY},
-	{"stale-keys", optional_argument, NULL, LONG + STALE_KEYS},
-	{"kafka", required_argument, NULL, LONG + KAFKA},
-	{"kafka-advertise", required_argument, NULL, LONG + KAFKA_ADVERTISE},
-	{"kafka-partitions", required_argument, NULL, LONG + KAFKA_PARTITIONS},
-	{"kafka-retention", required_argument, NULL, LONG + KAFKA_RETENTION},
-	{"kafka-auto-create", required_argument, NULL, LONG + KAFKA_AUTO_CREATE},
-	{"plaintext-from", required_argument, NULL, LONG + PLAINTEXT_FROM},
-	{"level", required_argument, NULL, LONG + LEVEL},
-	{"config", required_argument, NULL, LONG + CONFIG},
-	{"help", no_argument, NULL, LONG + HELP},
-	{"version", no_argument, NULL, LONG + VERSION},
-	{"check", no_argument, NULL, LONG + CHECK},
-	{"reload", required_argument, NULL, LONG + RELOAD},
-	{"background", no_argument, NULL, LONG + BACKGROUND},
+#define OPTION(key, name, has_arg, ...) [key] = {name, has_arg, NULL, LONG + key},
+#include "cmd/options/options.def"
+#undef OPTION
 	/* Abbreviations that released versions accept, and that later options would make ambiguous. */
-	{"b", optional_argument, NULL, LONG + BOOTSTRAP},
+	[OPTION_COUNT] = {"b", optional_argument, NULL, LONG + BOOTSTRAP},
 	{"l", required_argument, NULL, LONG + LONG_LINES},
 	{NULL, 0, NULL, 0},
 };
