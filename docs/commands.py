@@ -178,7 +178,7 @@ class Table:
         if option is not self.log:
             return option.description
         return (f"{option.description}. It applies to {self.names('ONE_LOG')}. {self.names('ALL_LOGS')} accept the "
-                "option for [one log](#backups-of-one-log), but ignore the variable")
+                "option for [one log](../operate/backup.md#backups-of-one-log), but ignore the variable")
 
 
 def synopsis(form: Form, indent: str = "") -> list[str]:

@@ -195,7 +195,8 @@ static bool has_members(const struct remote *remote)
 	return service_members(remote->service, members, SERVICE_MEMBERS_MAX) > 0;
 }
 
-/* Members that have just been started need a moment to found their cluster, elect a leader and join it. */
+/* Members that have just been started need a moment to found their cluster, elect a leader and join it. So
+ * `clog status` waits for that, for up to FOUNDING_MS, except with --json. */
 static void await_founding(struct remote *remote)
 {
 	struct service_state state;

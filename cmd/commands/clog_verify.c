@@ -1,4 +1,8 @@
-/* Logs of members and backups, compared with each other, and each with its own checksums. */
+/* Logs of members and backups, compared with each other, and each with its own checksums.
+ *
+ * Folders are compared record by record, and digests in ranges of DIGEST_RANGE offsets. A log that only one source has
+ * is not an error, because the other may be behind. The compacted part of a log is compared only within one cluster,
+ * and the report numbers its records in storage order, not by offset. */
 #include "cmd/tool/clog.h"
 
 #include "base/error/error.h"

@@ -55,7 +55,8 @@ static const char *retention_text(const json_t *row, char cell[CELL_SIZE])
 }
 
 /* Whether to show a group as a named reader with workers. A group's state and members describe Kafka consumers, so it
- * would look empty. For compatibility, piped output keeps those cells if the reader has no workers. */
+ * would look empty. For compatibility, piped output keeps those cells, with the state `empty`, unless the reader is
+ * known to have workers. Only the leader knows them. */
 static bool is_plain_reader(const json_t *row)
 {
 	return json_is_false(json_object_get(row, "kafka")) &&

@@ -28,7 +28,13 @@ enum record_json_mode {
 	/* It refuses the record. This is HTTP's mode, where few clients would see a warning. */
 	RECORD_JSON_STRICT,
 	/* It drops that part. An object without an offset that has unknown fields or malformed attributes is the
-	 * user's own JSON, and gives only its value. This is clog's mode. */
+	 * user's own JSON, and gives only its value, without key or headers. This is clog's mode. A line that
+	 *   is a string, or has "value"             gives that, decoded from base64
+	 *   has "text" and an "offset"              gives the text as the value
+	 *   has neither                             is refused, which stops `clog append --json`
+	 *   has an offset and a malformed attribute is refused
+	 * The user's own JSON is also refused if its value is a plain word that is base64 only by chance, as in
+	 * {"sensor":"a","value":"high"}. */
 	RECORD_JSON_LENIENT,
 };
 
