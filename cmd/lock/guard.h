@@ -14,7 +14,11 @@
  *
  * The guard always waits for the command's process group. Descendants that have left the group are *strays*. By default
  * the guard takes them for daemons, which may never exit, and ends them once the group is gone. With `waits_for_all`
- * they count as part of the command: the guard waits for them, and they get every signal that the group gets. */
+ * they count as part of the command: the guard waits for them, and they get every signal that the group gets.
+ *
+ * The kernel's timer allows a stopped guard 5 s. The kernel's SIGKILL reaches only the command's process group, so
+ * strays survive if clog is killed or stopped as well. If a process may not be killed, clog says so and waits for
+ * it, although a lost lock passes on. */
 #ifndef CLOG_CMD_LOCK_GUARD_H
 #define CLOG_CMD_LOCK_GUARD_H
 

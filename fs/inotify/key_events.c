@@ -7,7 +7,11 @@
  * Where a name could reach a user who may not list the keys (audience.c), the toucher touches the folder itself, once
  * for a batch, and reaches all nodes by hidden names.
  *
- * For a change through this mount the kernel has raised the events itself, but its IN_MODIFY came before the commit. */
+ * For a change through this mount the kernel has raised the events itself, but its IN_MODIFY came before the commit.
+ *
+ * The toucher also touches the folder itself, which gives IN_MODIFY without a name, when changes may have been
+ * missed: after a crash, after falling far behind, when the log has too many keys to track, or when a trim comes
+ * while the mount is still learning the keys of a newly watched folder. */
 #include "fs/inotify/private.h"
 
 #include "fs/keys/keys.h"

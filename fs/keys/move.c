@@ -4,7 +4,8 @@
  * gets the new name, and is committed when it is complete.
  *
  * The unlink of a program such as mv is deferred (caller/movers.h), and cancelled if it recreates the key. Otherwise it
- * takes effect when its process has ended, or after HOLD_MS, unless the key has changed since. */
+ * takes effect when its process has ended, or after HOLD_MS, unless the key has changed since. If clogd crashes first,
+ * the key stays. */
 #include "fs/keys/private.h"
 
 #include "fs/caller/movers.h"

@@ -17,7 +17,15 @@
  *
  * With a node for each version, bind mounts would stay old; with one for each lookup, watches would multiply. A
  * writer takes an idle node unless other threads are looking at it, because the retry more than doubles an open's
- * requests. */
+ * requests.
+ *
+ * A bind mount of a single key has these limits:
+ *
+ *   - It shows the current value only while nothing has the file open through it.
+ *   - Creating it can fail with ENOENT while the key is being changed. Try again.
+ *   - Different values that are open through it look like one file to the kernel. read(2) is still exact then, but
+ *     fstat(2), sendfile(2) and mappings may show the other value.
+ *   - With --inotify no, sendfile(2) may end early if the key grew during the open (sizes.c). */
 #ifndef CLOG_FS_KEYS_VISITS_H
 #define CLOG_FS_KEYS_VISITS_H
 
