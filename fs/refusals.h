@@ -1,5 +1,18 @@
 /* refusals: why the mount has refused a user's recent requests, for status/errors. The kernel passes on only an errno,
- * and users usually cannot read the server's events. The reasons live in this process's memory alone. */
+ * and users usually cannot read the server's events. The reasons live in this process's memory alone.
+ *
+ * Each mount has its own list, which is empty again after a restart. A call that succeeds but is probably a mistake
+ * leaves a *warning*, with what it did and the safe way. Examples are reading a queue's `follow`, which finishes its
+ * jobs, and a `>` that resets other settings. A warning replaces the user's earlier one of the same kind for that
+ * log.
+ *
+ * The kernel refuses some calls without asking the mount, so these leave no line:
+ *
+ *     Permission denied        the file's mode, which `ls -l` shows: it is read-only, or --mode excludes the user
+ *     Is a directory           logs and readers are folders; use the files in them. Likewise "Not a directory"
+ *     File exists              mkdir or `set -C` has found the name
+ *     Illegal seek             a seek in `follow`
+ *     Read-only file system    a change on a read-only mount */
 #ifndef CLOG_FS_REFUSALS_H
 #define CLOG_FS_REFUSALS_H
 

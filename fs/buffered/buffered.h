@@ -11,6 +11,9 @@
  * 5. Queued lines keep their handle beyond the last close, and a stop waits for them. A hand-over passes on no lines,
  *    only the piece: fs_drain empties the queues first.
  * 6. Version 0.6.0 takes the node (node.h), the handle and its saved bytes for those of `lines`.
+ * 7. Processes that share an open file count as one writer. If the mount outlives a crash, their writes go on.
+ * 8. The kernel reports the last close only after it has returned. So that close ends an unfinished line, but cannot
+ *    confirm it. A line that is too long for a record is split between UTF-8 characters.
  *
  *     line_queue.c  cuts bytes into lines, and queues them
  *     sender.c      sends a queue's batches, and answers the requests that wait for them
@@ -58,7 +61,8 @@ void buffered_open(struct fs *fs, fuse_req_t req, uint64_t node, struct fuse_fil
 void buffered_write(struct fs *fs, const struct write *write);
 void buffered_end(struct fs *fs, fuse_req_t req, const struct fuse_file_info *info, enum draft_end end);
 void buffered_release(struct fs *fs, fuse_req_t req, uint64_t node, const struct fuse_file_info *info);
-/* Answers a rename of the file within its folder, which has no effect. The caller has checked the rights. */
+/* Answers a rename of the file to an unused name in its folder, which has no effect. The caller has checked that the
+ * user may append. */
 void buffered_rename(struct fs *fs, fuse_req_t req, uint64_t folder, const char *to);
 
 /* As write_try. */

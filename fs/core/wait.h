@@ -14,6 +14,10 @@
  * 2. The mount neither stops nor is handed over until all waits have ended, except the open-ended ones.
  * 3. Only wait_attach, waits_drain and waits_save call a callback of a type at once.
  *
+ * A killed caller's wait ends within about a second. The exception is a process that waits inside the kernel, behind
+ * another one's write to the same open file or lookup of the same name: it ends when that request does. The same holds
+ * for a close(2) of `lines` during a reload.
+ *
  * May use: caller/, and mount/keep.c and mount/handshake.c. */
 #ifndef CLOG_FS_CORE_WAIT_H
 #define CLOG_FS_CORE_WAIT_H

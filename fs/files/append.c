@@ -1,4 +1,6 @@
-/* append, and the files in due/: one write is one record. */
+/* append, and the files in due/: one write is one record.
+ *
+ * Changing the file's mode, owner or times succeeds without effect, which lets `cp -p` work. */
 #include "fs/core/raw.h"
 #include "fs/private.h"
 

@@ -6,7 +6,10 @@
  *
  * Processes share open files, and each of them closes its descriptors, also a child that never wrote. Only the close of the
  * carry's last writer ends it. The kernel names that process by a lock owner, which is the same for all its threads and needs
- * no /proc. It is kept as the handle's value. */
+ * no /proc. It is kept as the handle's value.
+ *
+ * A process that exits with an unfinished line waits at most 10 s for it. The append then goes on without the
+ * process. */
 #include "fs/private.h"
 
 #include "service/text/printable.h"

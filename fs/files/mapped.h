@@ -13,7 +13,15 @@
  * A record is always fetched whole, so it is kept if the kernel asks for less.
  *
  * Copies survive a hand-over but not a crash. A file that this process did not see opened is tracked from its next
- * read. Where there is no copy, the pages that the log still has are read from there (parts.c). */
+ * read. Where there is no copy, the pages that the log still has are read from there (parts.c).
+ *
+ * So touching a trimmed page still raises SIGBUS, as in a plain file that was truncated, if
+ *
+ *   - the trim came before the copy was made, or clogd has crashed since;
+ *   - the mount's copies have reached MAPPED_SIZE_MAX or MAPPED_FILES_MAX;
+ *   - it is a MAP_PRIVATE mapping of `stream` or of the last part.
+ *
+ * Removing the log, or the user's right to read it, has the same effect. */
 #ifndef CLOG_FS_FILES_MAPPED_H
 #define CLOG_FS_FILES_MAPPED_H
 

@@ -1,7 +1,9 @@
 /* once: a name in once/ is an id (service/ids.h), and a single write to it appends a record with that id.
  *
  * As in due/, no lookup finds such a name, so every open(2) arrives as a creation. The open file keeps the id. It is
- * saved as the text of a handle_newer_text, so that an older version refuses its writes after a hand-over. */
+ * saved as the text of a handle_newer_text, so that an older version refuses its writes after a hand-over.
+ *
+ * The id survives a reload. After a crash of the mount's process, the open file's write fails with ESTALE. */
 #include "fs/private.h"
 
 #include "base/hash/hash.h"

@@ -4,7 +4,10 @@
  * fetched and checked right after the answer, while the caller wakes up and works on it. On a `clog mount`, all but the
  * largest reads go through stream_cache.h instead.
  *
- * Its next request is then always at hand, so reads run in the loop's background (base/turn/turn.h). */
+ * Its next request is then always at hand, so reads run in the loop's background (base/turn/turn.h).
+ *
+ * Each read(2) comes here, because the kernel's cache would serve trimmed bytes and old sizes. sendfile(2) and
+ * splice(2) do use that cache, and may still find trimmed bytes in it. */
 #include "fs/files/stream_inode.h"
 
 #include <errno.h>

@@ -11,7 +11,10 @@
  *
  * A release does not name its process, so each open file needs a handle of its own. Yet version 0.3.0 must be able to
  * take the mount back, and reads a stream's handle as its opener (access_pack). So the handle stays that, unless the
- * same user has the same node open already. Then the number of the entry replaces the group. */
+ * same user has the same node open already. Then the number of the entry replaces the group.
+ *
+ * The guess can be wrong. nginx with open_file_cache but without sendfile can look like a follower. It may then
+ * break off one response after a trim, or serve one range from the old byte 0. */
 #ifndef CLOG_FS_FILES_STREAM_INODE_H
 #define CLOG_FS_FILES_STREAM_INODE_H
 

@@ -19,7 +19,11 @@
  *     requests.c   answers the toucher's requests
  *     toucher.c    the process
  *
- * On a mount without inotify these functions only check who may watch, for the kernel raises events of its own. */
+ * On a mount without inotify these functions only check who may watch, for the kernel raises events of its own.
+ *
+ * If clogd is not root and --owner names another user, --mode must let that owner read as a member of the group, or
+ * as anybody. Otherwise there are no events. While the toucher is in a call, `fusermount3 -u` finds the mount busy.
+ * The folders inside a log that is removed elsewhere get no event. */
 #ifndef CLOG_FS_INOTIFY_INOTIFY_H
 #define CLOG_FS_INOTIFY_INOTIFY_H
 

@@ -2,7 +2,11 @@
  *
  * An append while nothing is mounted, or by a process in another mount namespace, would make a plain file in it, and the record
  * would be lost: so it must be empty, and is guarded. A folder that was there is made immutable; where that is not possible, it
- * gets placeholders (placeholder.h). One that is made here has both, and is never there without the latter. */
+ * gets placeholders (placeholder.h). One that is made here has both, and is never there without the latter.
+ *
+ * The placeholders are named `append` and `acl`. A folder that is made here gets the extended attribute
+ * user.clog.made, so that the next process recognizes it after a kill. If the last answers of a stop take more than
+ * a second, the mount is detached first, so that a SIGKILL leaves no dead mount. Open files still get their answers. */
 #ifndef CLOG_FS_MOUNT_FOLDER_H
 #define CLOG_FS_MOUNT_FOLDER_H
 
