@@ -1,6 +1,18 @@
 /* caveats: the limitations of this environment that affect this process's mounts, as listed in the table of
  * docs/reference/environments.md. fs_caveats returns them. A mount that cannot lock for the cluster matters to the
- * users of all other mounts too, so it goes into the list of service/mounts.h instead. */
+ * users of all other mounts too, so it goes into the list of service/mounts.h instead.
+ *
+ * The page's rules for shells apply to every process that guess_is_shell takes for one, such as rsync and
+ * timeout(1). The page leaves out these smaller differences:
+ *
+ *     untraced   A process that has removed `acl` finds no such file for up to 10 s, where others find an empty one.
+ *     foreign    stat(2) finds a key that is still being created.
+ *                cp can refuse a key that changes while another program has it open.
+ *                vim's swap files become keys.
+ *                Opening a key asks the leader twice, and `ls -l` asks it for each key.
+ *                bash's `read -t 0` on a `follow` misses lines that it has read ahead.
+ *
+ * `clog status` also warns of `foreign` and `hidepid` on stderr if its output is no terminal. */
 #ifndef CLOG_FS_CAVEATS_H
 #define CLOG_FS_CAVEATS_H
 
