@@ -17,7 +17,16 @@
  * Under whole_parts a cut moves back to the beginning of its part, unless writers wait and no whole part can go.
  *
  * An age calls for a pass four times within its limit. Kafka's groups read kept records, so they hold up no pass. A
- * redrive does not, so a dead-letter log gets its SERVICE_REDRIVE_READER before a pass. */
+ * redrive does not, so a dead-letter log gets its SERVICE_REDRIVE_READER before a pass.
+ *
+ * Since a pass waits until the history outweighs the kept records, compaction writes at most as much as clients
+ * append, except when an age, a command or a lack of space triggers it. A reader below the log's first offset holds
+ * a pass up like any other. Passes work on a full disk, and resume after an election. A pass stops at a damaged
+ * record, because skipping it could bring back an older value of its key.
+ *
+ *   a pass overtakes readers         at the cap                                     on a full disk
+ *   only if that frees               a sixteenth of the cap, and ends below it      a segment (64 MiB)
+ *   only if they lag by more than    a sixteenth of the cap                         4 MiB */
 #ifndef CLOG_CLUSTER_KEYS_PLAN_H
 #define CLOG_CLUSTER_KEYS_PLAN_H
 
