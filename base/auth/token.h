@@ -1,4 +1,4 @@
-/* token: what is kept of a token of clog's: a line of text in a setting. docs/reference/rights.md has its form. */
+/* token: what is kept of a token of clog's: a line of text in a setting. docs/internals/formats.md has its form. */
 #ifndef CLOG_BASE_AUTH_TOKEN_H
 #define CLOG_BASE_AUTH_TOKEN_H
 

@@ -1,4 +1,13 @@
-/* clog restore: builds the data folder of a new cluster's first member from the records and settings in a backup. */
+/* clog restore: builds the data folder of a new cluster's first member from the records and settings in a backup.
+ *
+ * A single log without attributes becomes frames under their old entries, with barriers between them. Anything else
+ * becomes packs, and the Raft log begins above all their entries. The first state has one member, whose id is also the
+ * new cluster's. That id has 24 random bits, then 24 bits of a checksum over those and the backup's first id, so that
+ * the backup's folder can recognize the restored cluster. The cell `identity` is written last.
+ *
+ * The slips become new agendas, in packs, with the entry, term and time 1. A slip is dropped if its record is missing
+ * or done, or has a failed mark with more attempts. Slips that exceed a cluster's limits are left out, with a
+ * warning. */
 #include "cmd/tool/clog.h"
 
 #include "base/auth/auth.h"

@@ -2,7 +2,17 @@
  *
  * Its first page is the member's own: a head that tells what the log was before the segment, and the durable mark, a
  * cell. Frames follow from STORE_FRAMES on, each at the end of the one before. What is past the last one has no
- * meaning: zeros, or what an earlier life of the file left there. */
+ * meaning: zeros, or what an earlier life of the file left there.
+ *
+ * The mark distinguishes damage from a torn tail, and that is why it is in the head. A mark that is only next to the
+ * frames could be lost together with the last blocks of the file. The store would then look as it does after an earlier
+ * crash, and the member would forget entries that it has acknowledged. A mark in the head shows exactly what is
+ * missing, so another member can repair it.
+ *
+ * A store gets its space before a frame is written to it, so on a full disk the append is refused and no write fails.
+ * For small rounds the log writes zeros ahead, so that a sync changes no metadata. From LOG_LARGE_ROUND_SIZE on it
+ * calls posix_fallocate, because zeros would double the bytes written. A trimmed store is reused as it is. On a
+ * copy-on-write filesystem, none of this guarantees the space. */
 #ifndef CLOG_LOG_SEGMENT_STORE_H
 #define CLOG_LOG_SEGMENT_STORE_H
 
