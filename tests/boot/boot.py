@@ -7,7 +7,7 @@ import unittest
 from machine import ROOT, Container, Emulated, set_apart
 from pages import blocks, text
 
-CLUSTER, READING, WORKERS = "docs/operate/cluster.md", "docs/guide/reading.md", "docs/reference/workers.md"
+CLUSTER, READING = "docs/operate/cluster.md", "docs/guide/reading.md"
 
 
 def fenced(page, language, word):
@@ -197,8 +197,8 @@ class Fstab(Container):
 
 class Worker(Container):
     def test_a_stop_lets_the_job_finish(self):
-        self.write("usr/local/bin/worker", fenced(WORKERS, "bash", "usage: worker"), 0o755)
-        self.write("etc/systemd/system/resize@.service", fenced(WORKERS, "ini", "[Service]"))
+        self.write("usr/local/bin/worker", text("examples/shell/mount_worker.bash"), 0o755)
+        self.write("etc/systemd/system/resize@.service", text("examples/systemd/resize@.service"))
         self.write("usr/local/bin/resize", '#!/bin/sh\njob=$(cat); echo "began $job"; read -r _ < /run/go\n'
                    'echo "finished $job"\n', 0o755)
         self.boot("""

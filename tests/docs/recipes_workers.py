@@ -1,4 +1,4 @@
-"""The manual's workers, each from the text of its page, and the settings that the manual recommends for a queue."""
+"""The workers of the guide and those of examples/ on a mount, and the settings that the guide gives a queue."""
 
 import concurrent.futures
 import contextlib
@@ -14,7 +14,10 @@ import machines
 import pages
 from machines import member, until
 
-QUEUES, WORKERS = "docs/guide/work-queues.md", "docs/reference/workers.md"
+QUEUES = "docs/guide/work-queues.md"
+WORKERS = {"bash": "examples/shell/mount_worker.bash", "python": "examples/python/mount_worker.py",
+           "js": "examples/node/mount_worker.js", "go": "examples/go/mount_worker/main.go"}
+UNIT = "examples/systemd/resize@.service"
 ADDRESS = "127.0.0.1:8400"
 # The job `slow` says that it has begun, and goes on once the file `gate` exists. A signal makes it fail.
 RESIZE = """#!/bin/bash
@@ -52,11 +55,6 @@ func resize(job []byte) error {
 SYSTEMCTL = "import sys, systemctl; systemctl.UNITS = sys.argv.pop(1); systemctl.main()"
 
 
-def fenced(kind):
-    block, = re.findall(rf"```{kind}\n(.*?)```", pages.text(WORKERS), re.S)
-    return block
-
-
 class Worker:
     """A worker with a folder and a queue of its own. A job that fails once is a dead letter."""
 
@@ -83,10 +81,10 @@ class Worker:
             (_, line), = [block for block in pages.blocks(QUEUES, "Doing a job") if block[0]]
             return ["sh", "-c", "exec " + line.replace("./send-mail", "./resize")]
         if self.name in ("bash", "unit"):
-            self.save("worker", fenced("bash"))
+            self.save("worker", pages.text(WORKERS["bash"]))
             return ["./worker", self.reader, "./resize"]
         ending, program = {"python": ("py", sys.executable), "js": ("js", "node"), "go": ("go", None)}[self.name]
-        self.save("worker." + ending, fenced(self.name))
+        self.save("worker." + ending, pages.text(WORKERS[self.name]))
         self.save("handler." + ending, HANDLERS["handler." + ending])
         if program:
             return [program, "worker." + ending, self.reader]
@@ -196,7 +194,7 @@ class Workers(member.MemberTest):
     def test_the_unit_runs_a_worker_and_stops_it_in_order(self):
         worker = Worker(self, "unit")
         os.chmod(self.member.folder, 0o755)
-        unit = fenced("ini").replace("/usr/local/bin", str(worker.folder)).replace("/mnt/clog/jobs", str(worker.log))
+        unit = pages.text(UNIT).replace("/usr/local/bin", str(worker.folder)).replace("/mnt/clog/jobs", str(worker.log))
         worker.save("resize@.service.in", unit.replace("User=resize", "User=daemon"))
         (worker.folder / "resize@.service").write_text(unit)
         self.run_program(["systemd-analyze", "verify", worker.folder / "resize@.service"])
@@ -204,7 +202,7 @@ class Workers(member.MemberTest):
         def systemctl(*words):
             return self.spawn([sys.executable, "-B", "-c", SYSTEMCTL, worker.folder, *words],
                               cwd=pages.ROOT + "/tests/docs", env=os.environ | {"MACHINES": str(worker.folder)})
-        words = re.search(r"`systemctl (enable .*?)`", pages.text(WORKERS)).group(1).split()
+        words = re.search(r"systemctl (enable .*)", unit).group(1).split()
         self.addCleanup(lambda: systemctl("stop", *words[2:]).wait(60))
         self.assertEqual(systemctl(*words).wait(60), 0)
         worker.begin("a", "bad", "b")
@@ -220,6 +218,9 @@ class Workers(member.MemberTest):
 
 
 class Settings(unittest.TestCase):
+    def test_the_unit_signals_only_the_worker(self):
+        self.assertIn("\nKillMode=mixed\n", pages.text(UNIT))
+
     def test_the_example_outlasts_an_hour_and_gives_up_within_three(self):
         units = {"s": 1, "m": 60, "h": 3600}
         line, = re.findall(r"set the delivery settings of .* to (.*)", pages.text(QUEUES))
