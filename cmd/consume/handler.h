@@ -45,7 +45,9 @@ int handler_start(struct handler *handler, struct handlers *handlers, const stru
 /* Whether the command has exited and its stderr so far is copied. If so, the caller reads its last replies, such as
  * `ok`, and closes handler->input. Calls waitpid only if `reaps` is set. */
 bool handler_ended(struct handler *handler, struct handlers *handlers, bool reaps);
-/* Kills the command and its descendants. Returns one of these that clog may not signal, or 0. */
+/* Kills the command and its descendants. Returns one of these that clog may not signal, as under sudo, or 0. clog calls
+ * this only at the reader's timeout, reports it even with --quiet, and names that process. It neither ends nor waits
+ * for a background process whose parent has exited. */
 pid_t handler_kill(const struct handler *handler);
 
 struct clog_error;

@@ -7,7 +7,13 @@
  *
  * Otherwise it gets the memfd itself: a *plain* input. A reply then changes the file and its position, which is
  * harmless only if the handler has read everything. So clog watches the order of reads and writes, and discards the
- * result of the run unless it can prove that. */
+ * result of the run unless it can prove that, and can tell the reply from the record's own text. It cannot see whether
+ * the handler maps the file or asks for its size after it has read everything and replied; those results may be wrong.
+ *
+ * Stdin is a FUSE file from Linux 6.6 on, with /dev/fuse, as root or with NoNewPrivileges=yes. A reply leaves its
+ * contents intact, but `>&0` can move its position (input_rewind.h), which can mislead tail, wc -c and pread(2). A read
+ * from a position that is in doubt counts as a failed attempt, since it would recur. Once a run on a plain input was
+ * discarded, that run and all later ones get a FUSE file too. Before Linux 6.6, mapping that needs MAP_PRIVATE. */
 #ifndef CLOG_CMD_CONSUME_HANDLER_INPUT_H
 #define CLOG_CMD_CONSUME_HANDLER_INPUT_H
 

@@ -3,13 +3,13 @@
  * After a word, a position from tell() and one counted from the record's start differ, and a seek does not show which
  * it is (service/readers/shift.h). If the position goes back before anybody can ask for it, both are right:
  *
- * 1. All processes of the handler are sh or bash, and are the writer or its ancestors. These shells keep no position of
- *    their own, so none has counted the word.
+ * 1. All processes of the handler are sh, dash or bash, and are the writer or its ancestors. These shells keep no
+ *    position of their own, so none has counted the word.
  * 2. They are stopped before the write returns, so they start no program until the position is back.
  * 3. The position changes in an lseek(2) that the kernel passes to the sidecar, under the lock of that position. So
  *    the sidecar knows which reads come before it, and refuses if the position has moved since the write.
  *
- * If any of this fails, the shift stays. */
+ * If any of this fails, the shift stays. So it does before Linux 5.16 (input_fs.h), and after INPUT_REWINDS_MAX. */
 #ifndef CLOG_CMD_CONSUME_INPUT_REWIND_H
 #define CLOG_CMD_CONSUME_INPUT_REWIND_H
 

@@ -1,5 +1,6 @@
 /* jobs: the loop of clog read --exec. It runs a command for each record of a reader. It either holds the reader
- * exclusively, or takes single records from its work queue. */
+ * exclusively, or takes single records from its work queue. Under a hold it commits acknowledgements in batches, and
+ * with takes one by one. */
 #ifndef CLOG_CMD_CONSUME_JOBS_H
 #define CLOG_CMD_CONSUME_JOBS_H
 

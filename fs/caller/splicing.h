@@ -3,7 +3,11 @@
  * A splice into a pipe locks the pipe until its read is answered, so the consumer cannot take what is there already.
  * Such a read must not wait. Usually it is a page cache read, which is easy to refuse. But before Linux 6.5, and with
  * O_DIRECT, it looks like any other. Then only a probe can tell, if it has the right to trace the caller. Without that
- * right the sizes of the reads give a hint, which is too weak for an error: fread(3) asks for the same sizes. */
+ * right the sizes of the reads give a hint, which is too weak for an error: fread(3) asks for the same sizes.
+ *
+ * The installed service lacks that right. A splice then waits, and holds back the records in its pipe until the next
+ * one arrives. If the reads of a reader's follow give the hint, status/errors says so, and up to two pipes' worth of
+ * records stay unacknowledged. That also happens to a program that calls fread(3) for 64 KiB or more. */
 #ifndef CLOG_FS_CALLER_SPLICING_H
 #define CLOG_FS_CALLER_SPLICING_H
 

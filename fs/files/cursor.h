@@ -8,7 +8,8 @@
  *
  * Below the log's first offset it delivers the records that compaction has kept. Their offsets have gaps, and a pass
  * may drop any of them. So an answer has only consecutive offsets, and `taken` never counts across a gap: if a fetch
- * lacks one of the records that it counts, the read fails with ESTALE. */
+ * lacks one of the records that it counts, the read fails with ESTALE. So does a read after a seek forward across a
+ * gap. */
 #ifndef CLOG_FS_FILES_CURSOR_H
 #define CLOG_FS_FILES_CURSOR_H
 

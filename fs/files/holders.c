@@ -25,7 +25,8 @@ static bool is_full(const struct service_command *command)
 	return service_lists_jobs(command->kind) && command->failing_count >= SERVICE_FAILING_MAX;
 }
 
-/* The number of jobs that a full list has no room for. */
+/* The number of jobs that a full list has no room for. The count lags, so the first listing after an append may lack
+ * it. */
 static unsigned count_omitted(const struct fs *fs, const struct holders_opening *opening)
 {
 	const struct service_command *command = &opening->command.command;

@@ -9,7 +9,20 @@
  *
  * The record of a *doubted* run is handed back whatever the handler answers. If a cached read was the cause, that costs
  * no attempt, and the mount stops caching for the reader, so that the next run is right. Other causes may recur, and
- * count as a failed attempt. */
+ * count as a failed attempt. The handler's answer fails with ECANCELED, and status/errors says why.
+ *
+ * What happens if the handler writes `working` before it has finished with its input:
+ * - Reads of its descriptor in order, and fstat(2), are right.
+ * - If another thread or process reads /dev/stdin meanwhile, the job comes again without a failed attempt. This mount
+ *   then serves the reader's jobs uncached, so such reads are right, but mapping /dev/stdin needs MAP_PRIVATE.
+ * - If another thread or process copies the job with sendfile(2) or splice(2) meanwhile, as busybox's cat does, the
+ *   attempt fails if the position reveals it. Otherwise the copy may end early, or with extra zeros.
+ * - With `> /dev/stdin`, a seek to the end by another thread or process fails the attempt, and one that uses a mapping
+ *   meanwhile may get SIGBUS.
+ * - After `>&0`, a mapping of that descriptor gets SIGBUS.
+ * - After `>&0`, a seek or pread(2) fails the attempt if it goes back past the last read to a place after the word,
+ *   even one from tell() (service/readers/shift.h). Other seeks can be off by the length of the word, as those of
+ *   wc -c, tail and fseek(3) are. */
 #include "fs/jobs/job_source.h"
 
 #include <errno.h>

@@ -1,6 +1,9 @@
 /* job_pending: a reader's pending file. It consists of extents: runs of unacknowledged records, as byte ranges of the
  * log's stream. After a restart they are found again from the reader's committed offset. So they are aligned with the
- * file's end, and records that were acknowledged before a restart cannot be read after it. */
+ * file's end, and records that were acknowledged before a restart cannot be read after it.
+ *
+ * A bare `ok` acknowledges the records that end at or before the descriptor's position. If that is still 0, because
+ * the handler has used /dev/stdin or mmap(2), it acknowledges the records that were read to their end. */
 #include "fs/jobs/job_source.h"
 
 #include "fs/files/readers.h"

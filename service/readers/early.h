@@ -1,7 +1,11 @@
 /* Early delivery. Only workers wait for a job's time: a consumer that holds the reader gets every job at once. These
  * functions find the waits that such a holder ignores, so that each interface can warn it. Continues readers.h.
  *
- * Both return a static phrase that names the wait, such as "due times", or NULL if the holder ignores none. */
+ * `clog read --reader` warns once. The note `early` in a status (notes.h) is urgent if the reader has delivery settings
+ * or waiting jobs.
+ *
+ * Both functions return a static phrase that names the wait, such as "due times", or NULL if the holder ignores
+ * none. */
 #ifndef CLOG_SERVICE_READERS_EARLY_H
 #define CLOG_SERVICE_READERS_EARLY_H
 

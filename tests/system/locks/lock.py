@@ -1,5 +1,11 @@
 """A reader as a lock across machines, at three members, with and without faults.
 
+`clog key lock` has replaced this recipe. A reader of an empty log is a lock because only one process can hold its
+pending. The lock lasts until the last process closes the file. It also passes on in a failover, and at once if the
+mount stops or somebody writes `offset`. The old holder gets no signal and keeps running, but its `echo working >&0`
+then fails, unless it has written `ok`. The log must stay empty, or the reader's timeout would apply to the lock. The
+reader is created once beforehand: while nothing is mounted, a `mkdir -p` in the job could create plain folders.
+
 Every job appends its name to a journal ten times a second. Two jobs have overlapped if a name comes back after
 another one. CLOG_THOROUGH=1 adds random faults for three minutes, or for CLOG_SECONDS; CLOG_SEED repeats them."""
 
@@ -10,7 +16,6 @@ import os
 import random
 import signal
 import subprocess
-import sys
 import tempfile
 import threading
 import time
@@ -27,13 +32,9 @@ from remote_mount import RemoteMount
 from users import outcome, write
 from wait import until
 
-sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "../..", "docs"))
-import pages  # noqa: E402
-
-PAGE = "docs/reference/readers.md"
 READER = "mnt/locks/readers/nightly"
-_, (_, PLAIN) = pages.blocks(PAGE, "Locks")
-# Recipes from the manual of 0.5.0. Users have copied them, so they must keep working.
+# Recipes from the manuals of 0.5.0 and 0.6.0. Users have copied them, so they must keep working.
+PLAIN = "{ cat > /dev/null && job; } <> mnt/locks/readers/nightly/pending"
 TOKEN = """{ cat > /dev/null &&
   { echo "locked by $(uname -n)" >&3 && read -r token <&3; } 3<> mnt/results/append &&
   echo working >&0 &&
