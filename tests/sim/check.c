@@ -460,7 +460,6 @@ bool check_whole(struct node *node)
 	struct log_stat stat;
 	bool whole = true;
 	log_stat(look_log(node->cluster), &stat);
-	/* A repair whose sync has failed can be read, but is not durable. The log still lists that damage. */
 	for (uint64_t entry = stat.first_entry; entry <= node->checked && !world_broken(&node->sim->world); entry++)
 		whole = check_entry(node, entry) && !log_is_damaged(look_log(node->cluster), entry) && whole;
 	return whole && !check_unreadable(node, &(struct service_read){0});
