@@ -4,6 +4,7 @@
 
 PROGRAMS is a folder with etcd, kube-apiserver, kube-controller-manager, kubectl and helm. The script runs itself in
 mount, network and process namespaces of its own, which the kernel takes down with it, and has its own kubeconfig.
+It needs root, and is written for Kubernetes 1.34 and Helm 4.2. rehearsal.py runs the pods' commands in place of a node.
 """
 
 import base64

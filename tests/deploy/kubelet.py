@@ -2,8 +2,18 @@
 
     kubelet.py BUILD PROGRAMS SYSTEM [TEST...]
 
-docs/internals/testing.md says what the folders PROGRAMS and SYSTEM hold. The script runs itself in mount, network,
-process and cgroup namespaces of its own, which the kernel takes down with it.
+It runs the sidecar example and the chart with hostMount, kills their processes and deletes their pods. That takes about
+three minutes, and needs root and cgroups of version 1. It is written for Kubernetes 1.34 and containerd 1.6.
+
+PROGRAMS is the folder of api_server.py. It or the PATH also needs kubelet and kube-scheduler (conda-forge's
+kubernetes-node and kubernetes-server), and Debian's containerd and runc. PROGRAMS/cni is a link to the folder of
+Debian's containernetworking-plugins.
+
+The images are made of the build and of SYSTEM, which must be the Debian release that made the build:
+
+    debootstrap --variant=minbase bookworm SYSTEM
+
+The script runs itself in mount, network, process and cgroup namespaces of its own, which the kernel takes down with it.
 """
 
 import os

@@ -1,5 +1,5 @@
-# Fuzz targets: with -Dfuzz=true and clang (CONTRIBUTING.md) they fuzz; else they are given, as a test, each input that
-# they start from, tests/fuzz/corpus/<target>/*.
+# Fuzz targets: with -Dfuzz=true and clang (docs/internals/testing.md) they fuzz; else they are given, as a test, each
+# input that they start from, tests/fuzz/corpus/<target>/*.
 fuzz_lib = static_library('fuzz_parts', 'seal.c', 'two_segments.c', 'viewed.c', dependencies: test_log_dep)
 fuzz_dep = declare_dependency(link_with: fuzz_lib, dependencies: test_log_dep)
 subdir('corpus')

@@ -2,6 +2,8 @@
 #
 # A row has a system test's script, its cases (or all), and optionally its setting. A case that expects something else before some
 # version of Linux is listed under the newest of our kernels that is older than that. listed.py finds those that are forgotten.
+# 5.10 also gets the cases that rely on the page cache, inotify, locks or /proc. The guest's clock counts instructions, so a busy
+# host does not make its deadlines run out.
 everywhere = [
   ['shell_habits', []],
   ['odd_calls', []],

@@ -1,7 +1,10 @@
 /* mutants: the cluster with one thing wrong. They test the tests.
  *
  * Each mutant names a unit test that passes without it and fails with it; catch.py checks that, and needs no seed. The
- * simulator has to find most of them, too (tests/sim/hunt.h), but that is a search. */
+ * simulator has to find most of them, too (tests/sim/hunt.h), but that is a search.
+ *
+ * To add one, name it in cluster/mutant.h, put MUTANT(NAME) into the code, and write its row. A row's bound is 0 if the
+ * simulator meets its situation too rarely, or if the mutant only costs time. */
 #ifndef CLOG_TESTS_MUTANTS_MUTANTS_H
 #define CLOG_TESTS_MUTANTS_MUTANTS_H
 

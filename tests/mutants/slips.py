@@ -2,6 +2,9 @@
 
     slips.py                    only checks that each edit still applies to its source
     slips.py build [SLIP...]    links each test with an edited copy of the source, and runs it
+
+A row has the edit, a test, and the assertion that must fail. If you change such a line, the test slips_apply fails
+until you update the row.
 """
 
 import json

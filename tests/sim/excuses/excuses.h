@@ -7,6 +7,16 @@
  * 3. A member's own belief, such as that it lacks room, excuses it only while its disk gives it cause.
  * 4. A check that accepts an excuse counts its cases (shares.h).
  *
+ * The causes, what each excuses, and for how long:
+ * - A full disk: refusals, and the entries that a leader proposes meanwhile, until the member has room again. It must
+ *   notice that within EXCUSES_ROOM_US of its next attempt to prepare a segment.
+ * - A full disk or a cap that urges a pass: that log's lost jobs, history and parts, until the pass is over.
+ * - Damage, or failed reads: that member's errors and the entries that it had, until it is whole again.
+ * - A start, a snapshot, damage, or a full table of sessions: that member's loss of the evicted sessions that were open
+ *   then, for ever.
+ * - A leap of the leader's clock: the times of earlier records, for ever. A job may be early only as the manual says.
+ * - A trim or a move that is not committed yet: the records that it concerns, until shortly after its commit.
+ *
  *   excuses.c    room, damage, rosters and settings      proposals.c  changes of readers that are not committed yet
  *   clocks.c     wrong clocks                            durable.c    lost disks */
 #ifndef CLOG_TESTS_SIM_EXCUSES_EXCUSES_H

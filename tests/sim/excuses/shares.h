@@ -2,7 +2,10 @@
  *
  * A *case* is an occasion on which the promise could be broken. It counts as judged only if the check would have failed
  * on a wrong result. So an excused case is not judged, even if the result was right and the excuse not needed. Where a
- * user's committed setting lifts a promise, as a retention does, there is no case. */
+ * user's committed setting lifts a promise, as a retention does, there is no case.
+ *
+ * --coverage fails if a check has judged less than 90 % of its cases, or had none. Some cases are rare, so it needs a
+ * few thousand seeds. */
 #ifndef CLOG_TESTS_SIM_EXCUSES_SHARES_H
 #define CLOG_TESTS_SIM_EXCUSES_SHARES_H
 

@@ -1,7 +1,11 @@
 /* features: what users switch on in a life. Each feature has its own dice, and all of them use the same logs.
  *
  * Two features *meet* if both are in force on one log when a record is committed to it. A feature that is an event,
- * such as a redrive, is in force from then on. */
+ * such as a redrive, is in force from then on. In every combination:
+ * - A job ends as done or dead, or a user's trim, a limit or a full disk drops it and its reader counts that.
+ * - A key's value changes only by a user's write, removal or expiry.
+ * - A refused command creates no entry, and the level rises no higher than the features need.
+ * - The state in a backup has every setting, place and acknowledgement. */
 #ifndef CLOG_TESTS_SIM_FEATURES_FEATURES_H
 #define CLOG_TESTS_SIM_FEATURES_FEATURES_H
 

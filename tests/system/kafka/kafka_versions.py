@@ -1,6 +1,7 @@
 """Every version of every request gets an answer, was compared with Kafka's definitions, and is an input of the fuzzer.
 
-With CLOG_RECORD=1 it writes those inputs anew."""
+After a change of a request's table it fails until you have run kafka_definitions.py, and then this script with
+CLOG_RECORD=1, which writes those inputs anew."""
 
 import os
 import struct

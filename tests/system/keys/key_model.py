@@ -4,6 +4,7 @@ A public method of Model is a step. It returns the call's result or raises Fails
 must get. It raises LeftOut, before it changes anything, if the step is impossible or the manual leaves its result open.
 
 A slot is a descriptor; process(slot) has it. These processes are no shells, and have no name that the mount knows.
+The model also leaves out what depends on time: outages, waits for a lock, and new locks after a restart.
 """
 
 import errno

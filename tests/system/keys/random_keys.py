@@ -5,6 +5,9 @@
 Each round starts a member, and two processes take random steps in one folder keys/. After each step, the result of the
 call and the log's new records must be those of the model. A round that fails is shrunk to the steps that it needs.
 
+The processes open, write, truncate, sync, duplicate, lock, rename and remove files, in a compacted log or a drop
+folder. Some calls and hand-overs arrive during a commit. If you change what an open key does, change the model too.
+
 CLOG_SEED repeats the steps. CLOG_SOAK=1 plays twenty times as many rounds.
 """
 

@@ -8,6 +8,13 @@
 CLOG_TEST_SETTING names it. Without that, the scripts below run as users run clog, and all others as root.
 
 A test asserts what holds in its setting. shell_habits.py has a table of the differences that users notice most.
+
+- Use by_setting for what differs. tests/system/meson.build lists the tests that run in a further setting, as the suite
+  "variants", with names that end in _unit_user, _root, _unseen or _renamed. Others need not pass there.
+- Add a new test of keys, locks or jobs to DEFAULTS here, and to `callers` in meson.build.
+- Start a `clog mount` with RemoteMount, which applies the setting.
+- Mark a test that needs root with root_only. If its script runs as the unit's user, list the test under `root` in
+  meson.build, or nothing runs it.
 """
 
 import os

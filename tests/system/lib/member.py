@@ -6,11 +6,19 @@ its time has its clogd killed: then the kernel answers, and the test fails.
 
 With CLOG_TEST_LOG=NAME a log of that name is created and its folder bound over log/, so that a test of the mount runs on it.
 The setting (caller_setting.py) decides which user clogd is, and what it sees of its callers.
-A test that must see no election or lost member but those that it causes sets election_ms.
-One that is about raising the level, or about a low one, sets level.
+A cluster starts at the highest level. A test that is about raising the level, or about a low one, sets level.
 
-Members have small segments, which spares the disk most of its work. They have segments of the real size with
-CLOG_SOAK=1, on a filesystem of their own, and in a script that ends with main(real_segments=True).
+On a busy machine:
+- A member that gets no processor for half a second causes an election. A test that must see no election or lost member
+  but those that it causes sets election_ms. Users have no such option, because leases count in election timeouts, which
+  must be the same on all members.
+- The thread that writes the events may fall behind. Read them with told(), which waits for it. After a flood of events,
+  call await_events before the step whose event you need, since a full backlog drops it.
+- A transfer of leadership times out if a disk stalls. A test that only needs another leader calls let_lead.
+
+Members have segments of 2 MiB, or 8 MiB when thorough, which spares the disk most of its work. main(segment_mib=N)
+chooses another size. They have segments of the real size with CLOG_SOAK=1, on a filesystem of their own, and in a
+script that ends with main(real_segments=True).
 """
 
 import atexit
