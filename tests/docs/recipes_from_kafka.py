@@ -1,12 +1,12 @@
-"""The program of docs/operate/from-kafka.md moves a topic and its groups. A second clogd plays Kafka, with a topic
-whose offsets have gaps and do not begin at 0."""
+"""examples/python/move_topic.py moves a topic and its groups, by the steps of docs/operate/from-kafka.md. A second
+clogd plays Kafka, with a topic whose offsets have gaps and do not begin at 0."""
 
-import re
+import shutil
 import subprocess
 
 import machines
 from machines import member
-from pages import blocks, text
+from pages import ROOT, blocks
 
 from kafka_groups import Group  # of tests/system, which machines puts on the path
 from kafka_raw import Raw, batch, record
@@ -28,8 +28,7 @@ class Move(member.MemberTest):
         self.old = Raw(OLD)
         self.addCleanup(self.old.close)
         self.old.topic("orders")
-        with open(self.member.folder + "/move.py", "w", encoding="utf-8") as file:
-            file.write(re.search(r"```python\n(.*?)```", text(PAGE), re.S)[1])
+        shutil.copy(ROOT + "/examples/python/move_topic.py", self.member.folder)
         (_, commands), = blocks(PAGE)
         self.commands = commands.replace("kafka1", OLD).replace("n1:", NEW + ":").replace("python3", "/usr/bin/python3")
 
