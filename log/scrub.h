@@ -9,7 +9,11 @@
  *
  * The user's state at the log's base cannot be rebuilt from entries, so the log keeps a *copy* of it, and of the state
  * that will be the next base. A *checkpoint* is the state after a recent entry, for when an entry before it cannot be
- * read. */
+ * read.
+ *
+ * So the state in the oldest index is repaired from its copy (*.state), a later index or the checkpoint. A segment's
+ * header is repaired from its index, the previous segment or `base`, and a cell file from its second slot. A running
+ * member can also rewrite headers and cell files from memory. */
 #ifndef CLOG_LOG_SCRUB_H
 #define CLOG_LOG_SCRUB_H
 

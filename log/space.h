@@ -38,7 +38,7 @@
  * A disk that is too small for two segments and the reserve gets the two segments, and as much of the reserve as is
  * left. The reserve's space is free for a moment before a job uses it. A program that takes it in that moment, again
  * and again, can empty the reserve; then only the overflow store, and deleting segments without live records, still
- * work.
+ * work. On ZFS the reserve has no effect, and the log relies on the reserve_size bytes that it leaves free.
  *
  * Btrfs copies on write: it needs new space even to overwrite a cell, or the zeros of a store. There a log needs two
  * more rules:

@@ -133,7 +133,9 @@ void tls_stream_sent(struct tls_stream *stream, size_t size);
 /* Bytes of memory that the pending ones occupy. */
 size_t tls_stream_memory(const struct tls_stream *stream);
 
-/* ---- Issuing certificates ---- */
+/* ---- Issuing certificates ----
+ *
+ * New keys use the curve P-256, and have no password. */
 
 #define TLS_DAYS_MAX 36500u /* that a certificate is valid */
 #define TLS_HOSTS_MAX 64u   /* that a member is reached by */
@@ -173,7 +175,15 @@ int tls_issue(const char *authority, const struct tls_issue *issue, const char *
  * refusal or a full disk changes nothing. Files keep their names, owners and modes. A symbolic link stays, and its target is
  * replaced; -EROFS for a secret that Kubernetes has mounted. -EBUSY while another process changes the folder.
  *
- * With a new key there are two renames: a crash between them leaves a key that does not fit, until the call is repeated. */
+ * With a new key there are two renames: a crash between them leaves a key that does not fit, until the call is repeated.
+ *
+ * `clog cert renew` calls tls_renew for each folder. Without --days, the new certificate lasts as long as the old one
+ * did, and at least TLS_LEAF_DAYS. Without --new-key, a copy of just ca.pem and cert.pem is enough. If a folder is
+ * refused, the command continues with the others, and exits with status 1. `clog cert install` calls tls_install.
+ *
+ * Running programs check the folder every second (base/fileset/fileset.h). They keep the old files if the new ones are
+ * invalid or unreadable, if the folder's filesystem does not answer for 10 s, or if a link leads into the program's own
+ * mount. clogd and `clog mount` then log certificates_kept, and their health is certificate_refused. */
 
 /* What a folder's certificate says. */
 struct tls_summary {
@@ -198,7 +208,9 @@ int tls_renew(const char *authority, const struct tls_renewal *renewal, const ch
 
 /* Puts what a text in PEM has into a folder: self-signed certificates replace ca.pem, the others cert.pem, and a key, which
  * needs its certificate, key.pem. A text with nothing but CAs, intermediate or not, replaces ca.pem. -EBADMSG for any other
- * text; tls_context_load's error if the result would not load; -EACCES if it would be somebody else's. */
+ * text; tls_context_load's error if the result would not load; -EACCES if it would be somebody else's. So
+ * intermediate CAs that come with a certificate go into cert.pem, and do not change whom the folder trusts. It does not
+ * need the authority's folder. */
 int tls_install(const char *folder, const char *text, size_t size, struct clog_error *err);
 
 /* Replaces another file of a folder in the same way. A new one is its owner's alone. It takes no lock. */

@@ -1,4 +1,8 @@
-/* Repairs damaged entries with frames from other members, and continues without those that no member has. */
+/* Repairs damaged entries with frames from other members, and continues without those that no member has.
+ *
+ * If a member that joins or catches up needs such an entry, the leader gives up after MEND_TRIES requests (8 s), logs
+ * mend_abandoned, and sends all readable records instead. A damaged member stands for election only after it has asked
+ * the others for a good copy MEND_VAIN times. */
 #ifndef CLOG_CLUSTER_PEERS_MEND_H
 #define CLOG_CLUSTER_PEERS_MEND_H
 

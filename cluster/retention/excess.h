@@ -2,7 +2,20 @@
  *
  * Every member measures for itself, so the figures need no message and outlast an election. It visits the readers in
  * rounds, with one read at a time. Only the due time of a job comes from the leader. Ages follow the records'
- * timestamps: nothing is trimmed by these figures, so a wrong clock costs only a wrong report. */
+ * timestamps: nothing is trimmed by these figures, so a wrong clock costs only a wrong report. Sizes are those of
+ * the uncompressed values. A member checks up to 40 readers a second, and a due time may be 10 s old.
+ *
+ * An excess is *urgent* once it is at least a quarter of the room that is left. So at a steady rate, an operator has
+ * four times as long to act as the excess took to build up.
+ * - Below a cap, the room is the cap minus the log's size. The reader's excess counts if it is over 1% of the log.
+ * - On a disk, the room is the free space minus CLUSTER_RESERVE_SIZE, or none if the member's health is "full". The
+ *   excess of all logs together counts, if it is at least 1 MiB and over 1% of all records. The readers with over half
+ *   of the largest excess are then urgent.
+ *
+ * An urgent excess raises the event retention_blocked every hour, and `clog status` warns of it even in a pipe. When
+ * appends fail at the limit, the error message, a mount's status/errors and the text of the health state "full" name
+ * the reader. A caller who may not list the log's readers gets no note in `clog status`, and learns from an error only
+ * that some reader is the cause. Kafka's errors and the public health checks do not mention it. */
 #ifndef CLOG_CLUSTER_RETENTION_EXCESS_H
 #define CLOG_CLUSTER_RETENTION_EXCESS_H
 

@@ -13,10 +13,13 @@
  * **Compression** uses the same steps. While it is on, packs are compressed, and the first segment is archived
  * once more than RECLAIM_PLAIN_SEGMENTS are sealed and every healthy member has it: one that lacks it would
  * need a snapshot. Records from a compressed block are always compressed again, so no merge or refill makes them grow.
+ * Each block holds records of one log, and is verified before its segment is deleted. The work runs at a low priority
+ * (cluster/gently.h). A member with a full disk, or more than RECLAIM_WAIT_SEGMENTS, does not wait for the others.
  *
  * Damaged records, here or at the leader, delay neither step for long. The archive then has a hole, which reads as
  * EIO, and the member keeps asking all others for these records until they are trimmed. But records that its own disk
- * fails to read may be intact: their segment stays until they are read, fetched or trimmed.
+ * fails to read may be intact: their segment stays until they are read, fetched or trimmed. A segment with
+ * corrupt records goes after RECLAIM_TRIES attempts to fetch them, with the event records_abandoned.
  *
  * **A full disk** (room.c) still accepts some entries. log/space.h proves that room for commands always returns. This
  * table shows which entries may use which space.
@@ -36,7 +39,9 @@
  * which has to last until reclaim has made room for another, are their entries spaced out (room_is_scarce). A dead
  * letter is a *move* if retention waits for nothing but that record: the original goes next, and its space returns.
  * Moves may use most of the reserve. Other dead letters stop much earlier, so that they never keep a move from being
- * made.
+ * made. With segments of the default size, a dead letter may use the 64 MiB that appends leave free and about 16 MiB of
+ * the reserve; a move may use all but 40 MiB of the reserve. About 100,000 acknowledgements use up the overflow stores.
+ * Reclaim then copies the records into packs, and meanwhile the readers' offsets are saved less often.
  *
  * **Removing keys** may be the only way to free a compacted log. Removals count as moves, since a pass or reclaim may
  * have borrowed the rest of the reserve. But they need not free anything, and must leave room for the next pass.

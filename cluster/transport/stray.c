@@ -3,7 +3,8 @@
  *
  * Such a member greets all addresses of its join list every STRAY_ROUND_MS. Every answer names its cluster, even a
  * refusal. The member is *stray* while more than half of the list answers as one other cluster. An address counts once,
- * or once for each member that answers at it. Members of larger clusters do not ask, so a stray cannot affect them. */
+ * or once for each member that answers at it. Members of larger clusters do not ask, so a stray cannot affect them.
+ * At its start the member's health is "catching_up" until the answers are in, for STRAY_FIRST_MS at most. */
 #include "cluster/transport/transport_state.h"
 
 #include "base/observe/observe.h"

@@ -2,7 +2,11 @@
  *
  * The *state* lists the records that a backup has, and is written after them: until then a folder is still the previous
  * backup. All calls block, and return 0 or an error with a message: -EBADMSG for damage, -EPROTONOSUPPORT for a newer
- * version. */
+ * version.
+ *
+ * A backup takes 4 bytes more than its records for each record, and 24 for each batch. The run after an interrupted one
+ * reuses all but the last 10 MiB of what was copied. A run checks only a part of the packs (backup_check.c), but
+ * notices a missing one at once. */
 #ifndef CLOG_CMD_BACKUP_BACKUP_H
 #define CLOG_CMD_BACKUP_BACKUP_H
 

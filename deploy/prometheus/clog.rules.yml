@@ -23,7 +23,7 @@ groups:
           description: >-
             clogd has stopped, its machine is down, or Prometheus cannot reach it. Read its last event; `failed` usually
             means a disk error.
-          manual: docs/operate/cluster.md#trouble
+          manual: docs/operate/trouble.md#members
 
       - alert: ClogPeerDown
         expr: clog_peer_up == 0 and on (cluster, instance) clog_is_leader == 1
@@ -33,7 +33,7 @@ groups:
           description: >-
             {{ $labels.peer }} has stopped, or is cut off from {{ $labels.instance }}. The leader's event
             `peer_unreachable` gives the cause.
-          manual: docs/operate/cluster.md#trouble
+          manual: docs/operate/trouble.md#members
 
       - alert: ClogCutOff
         expr: clog_has_leader == 0 and on (cluster) max by (cluster) (clog_has_leader) == 1
@@ -44,7 +44,7 @@ groups:
           description: >-
             Other members have a leader. Appends through this member fail after 10 s, and it receives no new records.
             Its event `peer_unreachable` gives the cause.
-          manual: docs/operate/cluster.md#trouble
+          manual: docs/operate/trouble.md#members
 
       - alert: ClogRestarts
         expr: changes(clog_start_time_seconds[10m]) > 2
@@ -53,7 +53,7 @@ groups:
           summary: "{{ $labels.instance }} keeps restarting"
           description: >-
             It has restarted {{ $value }} times in 10 minutes. Read the last events before each restart.
-          manual: docs/operate/cluster.md#trouble
+          manual: docs/operate/trouble.md#members
 
       - alert: ClogAppendsFail
         expr: >-
@@ -308,7 +308,7 @@ groups:
           description: >-
             {{ $value | humanize }} events were dropped in 10 minutes. The program that reads its stderr is too slow, or
             out of disk space.
-          manual: docs/operate/monitoring.md#lost-events
+          manual: docs/operate/monitoring.md#events
 
       # A skip by hand does not count here.
       - alert: ClogRecordsSkipped

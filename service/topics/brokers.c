@@ -1,4 +1,8 @@
-/* brokers: detects settings that keep Kafka's clients from working.
+/* brokers: detects settings that keep Kafka's clients from working. The member's health is then "kafka":
+ * - The leader runs without --kafka, although another member has it. It soon hands over to a healthy voter that has it.
+ * - Two members advertise the same address, or have the same broker id.
+ * - --kafka is a loopback address, but the cluster spans machines.
+ * - The member's certificate does not cover the host of its Kafka address.
  *
  * Only the member whose settings must change reports a fault. So an operator who updates the members one by one, and
  * waits for each to be healthy, never waits for a member that comes later. */

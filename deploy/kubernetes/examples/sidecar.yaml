@@ -1,4 +1,7 @@
 # A sidecar mounts the logs at /shared/log for the pod's application. Needs Kubernetes 1.29 or newer.
+#
+# If a pod stays Terminating despite the container 'unmount', run 'umount --lazy' and then 'chattr -i' on its node, both on
+# /var/lib/kubelet/pods/UID/volumes/kubernetes.io~empty-dir/shared/log
 apiVersion: v1
 kind: Pod
 metadata:
@@ -7,10 +10,11 @@ metadata:
 spec:
   enableServiceLinks: false
   # The mount must see its users, or a writer that is killed would replace a key with half a value.
+  # Process 1 is then Kubernetes' pause, and the containers see each other's command lines.
   shareProcessNamespace: true
   initContainers:
     # Kubernetes cannot delete a pod whose volume has a dead mount, which the sidecar leaves if it is killed.
-    # This container stops last, and removes it.
+    # This container is listed first, so it stops last, and removes that mount.
     - name: unmount
       image: clog:0.7.0
       restartPolicy: Always
@@ -39,6 +43,7 @@ spec:
       securityContext: {runAsNonRoot: true, runAsUser: 1000, runAsGroup: 1000}
       volumeMounts:
         # readOnly replaces the guard: writes fail while nothing is mounted. The mount itself stays writable.
+        # Without it, an application that runs as root could write plain files there.
         - {name: shared, mountPath: /shared, mountPropagation: HostToContainer, readOnly: true}
   volumes:
     - name: shared
