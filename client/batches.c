@@ -331,7 +331,8 @@ bool client_can_chain(const struct client *client)
 	for (const struct batch *batch = last; batch != NULL; batch = batch->before)
 		if (batch->status != 0 || batch->task.error != 0 || batch->session != client->numbers.session)
 			return false;
-	/* On a slow link, more would delay other writers, and miss its deadline. */
+	/* Keep no more in flight than the link carries in a second. On a slow link, more would delay other writers,
+	 * and miss its deadline. */
 	return last->after == NULL && last->sequence + last->count == client->numbers.next_sequence &&
 	       batches->backlog.size.total + SERVICE_RECORD_SIZE_MAX <= batches->second_size;
 }

@@ -10,7 +10,34 @@
  *   and then not even SIGKILL ends the wait.
  * - The kernel may have 65,535 background requests, not 12: the last close is one, and a later flock(2) must not
  *   overtake it.
- * - Dead mounts are found with AT_STATX_FORCE_SYNC, because stat(2) answers from the kernel's cache. */
+ * - Dead mounts are found with AT_STATX_FORCE_SYNC, because stat(2) answers from the kernel's cache.
+ * - Records are cached for an hour, names for a second, and "not found" never: records are immutable, but the next one
+ *   may appear at any time.
+ * - Everything but records and finished parts uses direct_io, because the page cache splits and merges writes, and
+ *   keeps old sizes.
+ * - The largest record is one page less than 1 MiB, and asynchronous direct writes are off. The kernel splits a larger
+ *   write(2), so its first piece must already be too large, and the rest must not follow.
+ * - A close that may be the last one sends an append that expects an impossible offset. That meets every refusal of the
+ *   real commit, also at a server that hides the log's size from a producer.
+ * - The mount answers every operation, even if it has nothing to do: after one ENOSYS, the kernel disables that
+ *   operation for the whole mount.
+ * - fallocate fails with EPERM except on a key, and copy_file_range within the mount with EINVAL. After EOPNOTSUPP or
+ *   EXDEV, the caller's fallback would append zeros or pieces as records.
+ *
+ * These headers explain the problems of single kinds of files:
+ *   alias.h                the kernel allows one write at a time per node, so each lookup of `append` gets a new one
+ *   buffered/buffered.h    the kernel's own cache would cut lines and resend pages, so the mount queues them itself
+ *   keys/file.h            an open key can be written, renamed, unlinked and locked during its commit
+ *   keys/visits.h          a node has one size and one page cache, but a key has many versions
+ *   keys/sightings.h       one system call makes several requests, but should ask the leader only once
+ *   locks/locks.h          the kernel locks by node, but a lock belongs to a key's name
+ *   inotify/inotify.h      the kernel raises events only for system calls on the mount
+ *   files/stream_inode.h   a program that resumes must notice a trim, but `tail -F` must not
+ *   files/mapped.h         a page fault on trimmed bytes would kill the program
+ *
+ * Shared code reaches a kind of file only through its table of operations (file.h), a wait's callbacks (core/wait.h) or
+ * a timer (core/timer.h). Only operations.c, tree.c, listing.c, write.c, defer.c and mount/ also call some kinds by
+ * name. */
 #ifndef CLOG_FS_FS_H
 #define CLOG_FS_FS_H
 

@@ -4,7 +4,10 @@
  * sets its charge again with pools_set.
  *
  * explain.c calls pools_explain_answer, so code that meets a limit, here or in the service, only passes the errno on.
- * It calls pools_explain if the request succeeds in spite of the limit, or fails in a later turn of the loop. */
+ * It calls pools_explain if the request succeeds in spite of the limit, or fails in a later turn of the loop.
+ *
+ * Read-ahead and the limits on inotify events are not pools: they are first come, first served, and get no line in
+ * status/errors. The kernel does not say who watches a file. */
 #ifndef CLOG_FS_POOLS_H
 #define CLOG_FS_POOLS_H
 

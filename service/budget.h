@@ -22,7 +22,10 @@
  * A reader asks again when a read comes back from the disk, and drops the records if the budget has filled
  * meanwhile. So a read that waits reserves nothing, and cannot hold up cached ones; only eight wait with buffers. A
  * network client that stalls is closed, because half of an answer cannot be taken back. An open file only loses its
- * copy. */
+ * copy, and reading that again fails with ESTALE if the record was trimmed meanwhile. Stalled network clients delay
+ * other network readers until they are evicted, but never a mount.
+ *
+ * MEMORY in tests/docs/test_limits.py lists all of a member's pools, and adds them up for the manual. */
 #ifndef CLOG_SERVICE_BUDGET_H
 #define CLOG_SERVICE_BUDGET_H
 

@@ -115,7 +115,7 @@ struct trace_settings {
 	uint32_t timeout_ms;           /* the time limit for one HTTP request */
 	uint32_t export_ms;            /* the time limit for one batch, including retries */
 	uint32_t delay_ms;             /* how long a span waits for others to fill a batch */
-	uint32_t queue_max, batch_max; /* the most spans in the queue, and in one batch */
+	uint32_t queue_max, batch_max; /* the most spans in the queue (2,048 by default), and in one batch */
 };
 
 /* clogd's options for tracing, which override the environment; NULL if not given. */

@@ -15,6 +15,10 @@
  *    give up, and serving them first would serve nobody. So the newest goes next, and the oldest get one part in
  *    TURN_OLDEST of the time.
  *
+ * Bulk reads are those of `stream` and parts/ in a mount, and the answers to a connection that gets CHANNEL_BULK_SIZE
+ * or more at a time. A TLS handshake is a task like any other, so a silent or distant client holds no place that
+ * another needs, and handshakes need no limit of their own. Members and local sockets never wait as newcomers.
+ *
  * A turn that takes TURN_LONG_NS of the processor all the same is reported by a metric and the event long_turn.
  *
  * A process has one such loop, and everything here is called on its thread. */

@@ -163,7 +163,10 @@ int place_receive(const struct cluster *cluster, struct batch *batch);
 /* Whether all records of the batch are for the default log. */
 bool place_is_plain(const struct batch *batch);
 struct catalog_row;
-/* Whether the log's cap refuses an append of that size. False if `row` is NULL. */
+/* Whether the log's cap refuses an append of that size. False if `row` is NULL.
+ *
+ * Caps are not exact. The leader checks appends of sessions and producers, and those with ids, so that a repeated one
+ * gets its first answer. The receiving member checks all others, because they share a batch with other logs. */
 bool place_is_capped(const struct catalog_row *row, size_t size);
 /* Gives a batch's runs their offsets, and advances the ends of their logs in the state machine. */
 void place_batch(struct cluster *cluster, struct batch *batch);

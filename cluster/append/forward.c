@@ -380,6 +380,7 @@ void forward_receive(struct cluster *cluster, const struct message *message)
 {
 	const struct message_request *request = &message->request;
 	/* The leader does not know the principals at other members, so each member counts as one. */
+	/* In the leader's pool of waiting appends, each other member counts as one principal. */
 	const struct pool_user sender = {.id = UINT64_C(1) << 62 | message->from, .name = "another member"};
 	/* One that was sent in another term may have been refused by that term's leader since: its sender asks again. */
 	if (!cluster_leads(cluster) || message->term != core_term(cluster->core) ||

@@ -1,5 +1,6 @@
 /* The format level at which a cluster begins. A new or restored cluster has no older version to go back to, so its
- * first member raises the level before it starts Raft. */
+ * first member raises the level before it starts Raft. That is the highest level, unless --level or an older member
+ * among those that bootstrap the cluster requires a lower one. */
 #ifndef CLOG_CLUSTER_DATA_FIRST_LEVEL_H
 #define CLOG_CLUSTER_DATA_FIRST_LEVEL_H
 

@@ -31,7 +31,8 @@ struct index;
 /* An index of keys is not evicted for another within this time of its last use. One that was too large is not rebuilt
  * within this time either, unless its log's first offset moves. */
 #define INDEX_HOLD_MS 60000U
-#define INDEX_RESERVE_SIZE (16U << 20) /* bytes above the limits, for small indexes */
+/* Bytes above the limits, for small indexes. Each can use half of what the others leave (index_room.c). */
+#define INDEX_RESERVE_SIZE (16U << 20)
 
 /* A request to be called back when a log's index of keys has caught up. The caller owns its memory. */
 struct index_wait {

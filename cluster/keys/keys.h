@@ -9,7 +9,10 @@
  *   gaps.c      reads that include kept records, whose offsets have gaps
  *   index.c     each member's index of a log's keys (index.h); index_room.c counts and frees their memory
  *   find.c      reads by key
- *   table.c     a sorted table of keys, for estimates and indexes (table.h) */
+ *   table.c     a sorted table of keys, for estimates and indexes (table.h)
+ *
+ * A long pass pauses because a small log at its cap must not wait for a large one. A pass compares whole keys before it
+ * drops a record, so no hash collision can lose a value. */
 #ifndef CLOG_CLUSTER_KEYS_KEYS_H
 #define CLOG_CLUSTER_KEYS_KEYS_H
 

@@ -16,8 +16,8 @@
 /* The limit on the marks of all readers together. A mark at a reader's committed offset does not count, so every reader
  * can always make progress in order. */
 #define MARKS_SHARED_MAX (SERVICE_ALL_MARKS_MAX - SERVICE_READERS_MAX)
-/* Above this many marks, the leader saves the rest for records in flight: a reader whose failed records wait gets new
- * records only as occasional probes. */
+/* Above this many marks, the leader saves the rest for records in flight: a reader with in_flight failed records or
+ * more, and no agenda for them, gets new records only as occasional probes. */
 #define MARKS_WAITING_MAX (MARKS_SHARED_MAX / 3 * 2)
 #define MARKS_SIZE 24u /* bytes of a mark in the encoded catalog; below SERVICE_JOBS_LEVEL the pause is left out */
 

@@ -1,5 +1,6 @@
 /* Remembers removed members, so that no leader readmits one on a delayed request to join. Memory is enough: a request
- * cannot reach a process that started after it was sent. */
+ * cannot reach a process that started after it was sent. A member knows the last DEPARTED_MAX ids, and after a restart
+ * those in the configurations that its log still has. */
 #include "cluster/state.h"
 
 static bool is_noted(const struct cluster *cluster, uint64_t id)

@@ -4,7 +4,8 @@
  *
  * While that lasts, the sender's leases on jobs and readers do not age, for up to an append's deadline. Those on locks
  * do (locks/lock_leader.c). Also, small messages overtake records that are not yet on the connection, and a follower
- * asks whether an unanswered batch has arrived before it sends it again. */
+ * asks whether an unanswered batch has arrived before it sends it again. Each part of a large message counts as a
+ * heartbeat (receive.c). */
 #include "cluster/state.h"
 
 #include <sys/param.h>

@@ -1,4 +1,5 @@
 /* A reader's *agenda* is a hidden log of *slips*: records that say how long a job waits (service/readers/slip.h).
+ * Each failure, wake or due time appends one.
  *
  * Every open record that has failed, was put off or was handed back is a *job* in the queue's timetable. The leader
  * builds that from the agenda and the failed marks, and adds the records with due times as it reads ahead. Without room
@@ -19,7 +20,11 @@
  * The timetable has the time of a failure, not the end of its pause, so a change of retry= applies at once and
  * writes nothing. When dead slips outnumber live ones, the leader writes the live ones again and trims the rest. The
  * catalog has the counts of waiting and failing jobs, so that every member can show them. Waking all jobs is one
- * offset in the catalog. The leader reads ahead for due times only in logs that have had one. */
+ * offset in the catalog. The leader reads ahead for due times only in logs that have had one.
+ *
+ * Only the leader reads the agendas, each by itself, so a million jobs of one reader delay no other reader after an
+ * election. One time of day for every wait would be simpler than rules 7 to 9, but each step of the wall clock would
+ * then shift all running durations. */
 #ifndef CLOG_CLUSTER_QUEUE_AGENDA_H
 #define CLOG_CLUSTER_QUEUE_AGENDA_H
 

@@ -1,4 +1,4 @@
-/* Work queues (service/readers/queue.h) in a member. docs/internals/design.md follows a take through these files:
+/* Work queues (service/readers/queue.h) in a member:
  *   take.c       this member's takes (take.h)        report.c   its updates about them to the leader (updates.h)
  *   sessions.c   as leader: the updates from and to each member
  *   ticket.c     as leader: tickets, its memory of takes and records (ticket.h)
@@ -9,6 +9,34 @@
  *   settle.c     the entries for acknowledgements and failed marks          aside.c   and for dead letters
  *   holders.c    SERVICE_FIND_HOLDERS                                       waiting.c lists and wakes jobs
  *   crews.c      how many workers each reader has (crews.h)
+ *
+ * The picture follows one take:
+ *
+ *   interface                 the worker's member                 the leader
+ *   fs/jobs/job_take.c        take.c: a take                      a ticket
+ *   net/http/readers/http_worker.c
+ *   net/rpc/methods/work.c
+ *
+ *   1 read `take`,  service_take                   UPDATE_WANTS
+ *     POST /take,  ------------->  TAKE_WAITING   -------------->  TICKET_WAITING     sessions.c
+ *     or gRPC's Work                    |                               |
+ *                                       v          UPDATE_GIVEN         v
+ *   2                              TAKE_ARRIVING  <--------------  TICKET_OUT         dispatch.c picks the record
+ *                     callback          v                               |
+ *   3 the record   <-------------  TAKE_IN_HAND                         |
+ *                                       |                               |
+ *   4 write `ok`,  service_take_say     v                               |
+ *     POST /ok,    ------------->  TAKE_ANSWERED                        |
+ *     or action OK                      v           UPDATE_OK           v
+ *                                 TAKE_CONFIRMING -------------->  TICKET_ACKED       sessions.c
+ *                                       |                               v
+ *   5                                   |                          TICKET_PROPOSED    settle.c makes a CONTROL_MARKS
+ *                                       |                               |             entry, and a majority syncs it
+ *                     callback          v          UPDATE_OVER          v
+ *   6 `ok` returns <-------------  the take ends  <--------------  TICKET_ENDED       settle.c, once it is applied
+ *
+ * After an election or a lost message, each member describes all its takes again, and the leader recreates their
+ * tickets.
  *
  * Only the leader's memory says which worker has which record. The catalog has the results (machine/marks.h), and
  * says that workers have the reader: its holder is READERS_WORKERS. That entry is committed before any record goes

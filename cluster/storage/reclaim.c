@@ -1,4 +1,9 @@
-/* Frees disk space: archives the live records of the first segment so that it can be deleted, and merges packs. */
+/* Frees disk space: archives the live records of the first segment so that it can be deleted, and merges packs.
+ *
+ * A segment is archived when two segments' worth of records is trimmed, and either less than a quarter of it is live,
+ * or the dead bytes exceed three quarters of the live ones. Packs are merged by the same ratio. So the disk holds at
+ * most about twice the live data plus four segments, and a long-lived record is copied about once. A member with a full
+ * disk starts earlier. */
 #include "cluster/state.h"
 
 #include "base/observe/observe.h"

@@ -11,7 +11,7 @@ struct input;
 struct remote;
 struct service_attributes;
 
-#define APPEND_LINES_COUNT_MAX (16u << 10) /* lines in one batch */
+#define APPEND_LINES_COUNT_MAX (16u << 10) /* lines in one batch, which also ends at about 1 MB */
 
 struct append_lines_options {
 	bool json;       /* each line describes a record (record_json.h) */

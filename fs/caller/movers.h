@@ -9,7 +9,8 @@
 #include "fs/private.h"
 #include "service/text/key_name.h"
 
-#define MOVERS_MAX 512U /* notes per mount, shared among its users (pools.h) */
+/* Notes per mount, shared among its users (pools.h). Without a note, a removal takes effect at once. */
+#define MOVERS_MAX 512U
 
 struct key_change;
 

@@ -144,7 +144,7 @@ struct stream_ahead {
 	struct stream_request *request; /* NULL: nothing is read ahead */
 	struct timer timer;             /* drops the request at until_ms */
 };
-#define STREAM_AHEAD_COUNT 8
+#define STREAM_AHEAD_COUNT 8   /* readers of streams that get read-ahead at once; others read without it */
 #define STREAM_OPENS_MAX 4096u /* limit on open streams whose inode number survives a trim (stream_inode.h) */
 
 /* Drops all pieces that were read ahead. */

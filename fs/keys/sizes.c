@@ -13,7 +13,8 @@
 
 #include <stdlib.h>
 
-#define PATIENCE_MS 3000U /* after this the open goes on without the toucher, since read(2) needs no size */
+/* After this the open goes on without the toucher. read(2) needs no size and is exact; sendfile(2) may end early. */
+#define PATIENCE_MS 3000U
 
 struct sizing {
 	struct wait wait;

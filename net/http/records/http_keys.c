@@ -24,7 +24,7 @@
 #include <sys/param.h>
 
 #define TAG_SIZE 64
-#define ROW_SIZE 128u /* the estimated bytes per key, for sizing a listing's read */
+#define ROW_SIZE 128u /* the estimated bytes per key; so a full page of a listing ends at about 125 KiB */
 
 struct http_keys {
 	struct service_key_change change;
