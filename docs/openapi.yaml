@@ -14,27 +14,30 @@ security: [{token: []}, {}]
 paths:
   /:
     get:
-      summary: Returns the record whose offset is in the body, for compatibility with the book "Distributed Services with Go".
+      summary: Reads as in the book "Distributed Services with Go".
+      description: Returns the record whose offset is in the body.
       requestBody: {content: {application/json: {schema: {$ref: "#/components/schemas/Offset"}}}}
       responses:
         "200": {description: The record., content: {application/json: {schema: {$ref: "#/components/schemas/BookRecord"}}}}
         default: {$ref: "#/components/responses/Error"}
     post:
-      summary: Appends a record, for compatibility with the book "Distributed Services with Go".
+      summary: Appends as in the book "Distributed Services with Go".
       requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/BookRecord"}}}}
       responses:
         "200": {description: The record is committed., content: {application/json: {schema: {$ref: "#/components/schemas/Offset"}}}}
         default: {$ref: "#/components/responses/Error"}
   /ui:
     get:
-      summary: The dashboard, for browsers.
+      summary: The dashboard.
+      description: "Add #log=NAME to open a log, and to that &reader=NAME for a reader's settings and jobs, or &offset=N for one record. #topic=NAME opens a topic, and with &group=NAME a group's members and offsets. A search covers the latest 2,000 records, and then 50,000 older ones at a time."
       security: []
       responses:
         "200": {description: "The page, which loads its data with further requests.", content: {text/html: {schema: {type: string}}}}
         default: {$ref: "#/components/responses/Error"}
   /v1/records:
     get: &range
-      summary: Returns the records from an offset (by default the first) to the log's current end.
+      summary: The records up to the current end, as lines of JSON.
+      description: "They begin at from or since, and by default at the first record. With Accept: application/octet-stream, their bytes are concatenated instead."
       parameters:
         - {name: from, in: query, schema: {$ref: "#/components/schemas/Number"}}
         - {$ref: "#/components/parameters/Since"}
@@ -53,7 +56,8 @@ paths:
             application/octet-stream: {schema: {type: string, format: binary}}
         default: {$ref: "#/components/responses/Error"}
     post: &append
-      summary: Appends one record, or many as one batch.
+      summary: Appends one record or a batch.
+      description: "The records get consecutive offsets, and are appended all or not at all. With Clog-Expected-Offset, the request fails with 412 unless its first record gets that offset. The body may have Content-Encoding: gzip. Values in JSON are decoded as base64. If one, such as \"high\", looks like base64 only by chance, the response has a Clog-Warning."
       parameters:
         - {name: Clog-Expected-Offset, in: header, schema: {$ref: "#/components/schemas/Number"}}
         - {$ref: "#/components/parameters/IdempotencyKey"}
@@ -88,7 +92,8 @@ paths:
         default: {$ref: "#/components/responses/Error"}
   /v1/lines:
     post: &lines
-      summary: Appends each line, or each element of a JSON array, as a record, all in one batch. Empty lines are records, and carriage returns are kept. From JSON, only line breaks and indentation are removed. The Clog- headers apply to every line.
+      summary: Appends each line as a record.
+      description: All lines form one batch, and each record includes its newline. With application/json, each element of an array, or each of several objects, becomes one line. Empty lines are records, and carriage returns are kept. From JSON, only line breaks and indentation are removed. The Clog- headers apply to every line. With clogd's option --long-lines split, a line that is too long becomes several records. A compacted log still refuses it, because the last piece would become the key's value.
       parameters:
         - {name: Content-Encoding, in: header, schema: {type: string, enum: [gzip, identity]}}
         - {name: Clog-Expected-Offset, in: header, schema: {$ref: "#/components/schemas/Number"}}
@@ -108,7 +113,8 @@ paths:
         default: {$ref: "#/components/responses/Error"}
   /v1/records/{offset}:
     get: &record
-      summary: Returns a record. The response is cacheable as immutable for the default log or with ?id=N; otherwise caches must revalidate it.
+      summary: A record's bytes, or its JSON.
+      description: The response is cacheable as immutable for the default log or with ?id=N; otherwise caches must revalidate it.
       parameters:
         - {name: offset, in: path, required: true, schema: {$ref: "#/components/schemas/Number"}}
         - {name: If-None-Match, in: header, schema: {type: string}}
@@ -134,30 +140,33 @@ paths:
         default: {$ref: "#/components/responses/Error"}
   /v1/tail:
     get: &tail
-      summary: Streams records as they are appended, as server-sent events or over a WebSocket.
+      summary: Streams new records.
+      description: The stream has server-sent events, or is a WebSocket. It starts with new records, unless the request has from or since. An event's id is the record's offset. The event trimmed reports records that were trimmed before they could be sent, and removed ends the tail of a removed log.
       parameters:
         - {name: from, in: query, schema: {$ref: "#/components/schemas/Number"}}
         - {$ref: "#/components/parameters/Since"}
         - {name: Last-Event-ID, in: header, schema: {$ref: "#/components/schemas/Number"}}
       responses:
         "200": {description: An event for each record., headers: {Clog-Unconfirmed: {$ref: "#/components/headers/Unconfirmed"}}, content: {text/event-stream: {schema: {$ref: "#/components/schemas/Record"}}}}
-        "101": {description: A WebSocket with one text message per record., headers: {Clog-Unconfirmed: {$ref: "#/components/headers/Unconfirmed"}}}
+        "101": {description: "A WebSocket with one text message per record. Its close code is 1001 if the member is shutting down, 1008 if your access was revoked, 1011 if a record cannot be read, and 4410 if the log was removed.", headers: {Clog-Unconfirmed: {$ref: "#/components/headers/Unconfirmed"}}}
         default: {$ref: "#/components/responses/Error"}
   /v1/members:
     get:
-      summary: Lists the cluster's members.
+      summary: The members.
       responses:
         "200": {description: The members., headers: {Clog-Unconfirmed: {$ref: "#/components/headers/Unconfirmed"}}, content: {application/json: {schema: {$ref: "#/components/schemas/Members"}}}}
         default: {$ref: "#/components/responses/Error"}
   /v1/status:
     get:
-      summary: Returns the state of this member and of the default log.
+      summary: This member's state and health.
+      description: It also has the offsets and the size of the default log.
       responses:
         "200": {description: The status., headers: {Clog-Unconfirmed: {$ref: "#/components/headers/Unconfirmed"}}, content: {application/json: {schema: {$ref: "#/components/schemas/Status"}}}}
         default: {$ref: "#/components/responses/Error"}
   /v1/history:
     get:
-      summary: Returns this member's statistics for the last five minutes, sampled every 2 seconds, oldest first.
+      summary: The samples behind the dashboard's graphs.
+      description: This member's statistics for the last five minutes, sampled every 2 seconds, oldest first. They start again when the member restarts.
       parameters:
         - {name: log, in: query, description: Counts only this log's records., schema: {type: string}}
         - {name: topic, in: query, description: Counts only this topic's records., schema: {type: string}}
@@ -166,7 +175,8 @@ paths:
         default: {$ref: "#/components/responses/Error"}
   /v1/level:
     get:
-      summary: Returns the cluster's format level (the version of its data format).
+      summary: The cluster's format level.
+      description: The level is the version of its data format.
       responses:
         "200": {description: The level., headers: {Clog-Unconfirmed: {$ref: "#/components/headers/Unconfirmed"}}, content: {application/json: {schema: {$ref: "#/components/schemas/Level"}}}}
         default: {$ref: "#/components/responses/Error"}
@@ -178,7 +188,8 @@ paths:
         default: {$ref: "#/components/responses/Error"}
   /v1/compression:
     get:
-      summary: Whether the cluster compresses its older records.
+      summary: The compression, `zstd` or `none`.
+      description: Whether the cluster compresses its older records.
       responses:
         "200": {description: The codec., headers: {Clog-Unconfirmed: {$ref: "#/components/headers/Unconfirmed"}}, content: {application/json: {schema: {$ref: "#/components/schemas/Compression"}}}}
         default: {$ref: "#/components/responses/Error"}
@@ -191,7 +202,8 @@ paths:
         default: {$ref: "#/components/responses/Error"}
   /v1/ids:
     get:
-      summary: For how long an Idempotency-Key prevents duplicates.
+      summary: The window of append ids.
+      description: For how long an Idempotency-Key prevents duplicates.
       responses:
         "200": {description: The window., headers: {Clog-Unconfirmed: {$ref: "#/components/headers/Unconfirmed"}}, content: {application/json: {schema: {$ref: "#/components/schemas/IdWindow"}}}}
         default: {$ref: "#/components/responses/Error"}
@@ -203,7 +215,7 @@ paths:
         default: {$ref: "#/components/responses/Error"}
   /v1/retention:
     get: &retention
-      summary: Returns the log's retention.
+      summary: The log's retention and cap.
       responses:
         "200": {description: The limits; 0 means no limit., headers: {Clog-Unconfirmed: {$ref: "#/components/headers/Unconfirmed"}}, content: {application/json: {schema: {$ref: "#/components/schemas/Retention"}}}}
         default: {$ref: "#/components/responses/Error"}
@@ -228,7 +240,8 @@ paths:
         default: {$ref: "#/components/responses/Error"}
   /v1/topics:
     get:
-      summary: Lists the topics on which the client has any right, sorted by name. A plain log is a topic with one partition.
+      summary: The topics.
+      description: Lists those on which the client has any right, sorted by name. A plain log is a topic with one partition.
       parameters:
         - {name: prefix, in: query, schema: {type: string, maxLength: 255}}
         - {$ref: "#/components/parameters/FirstRow"}
@@ -238,7 +251,8 @@ paths:
         default: {$ref: "#/components/responses/Error"}
   /v1/groups:
     get:
-      summary: Lists the groups of all topics that the client may read or administer.
+      summary: The groups of all topics.
+      description: Lists those of the topics that the client may read or administer.
       parameters: [{$ref: "#/components/parameters/FirstRow"}, {$ref: "#/components/parameters/Rows"}]
       responses:
         "200": {description: Success., headers: {Clog-Unconfirmed: {$ref: "#/components/headers/Unconfirmed"}}, content: {application/json: {schema: {$ref: "#/components/schemas/Groups"}}}}
@@ -246,7 +260,7 @@ paths:
   /v1/topics/{topic}:
     parameters: [{$ref: "#/components/parameters/Topic"}]
     get:
-      summary: A topic, with its logs and groups.
+      summary: The topic, with its partitions and groups.
       parameters: [{$ref: "#/components/parameters/FirstRow"}, {$ref: "#/components/parameters/Rows"}]
       responses:
         "200": {description: Success., headers: {Clog-Unconfirmed: {$ref: "#/components/headers/Unconfirmed"}}, content: {application/json: {schema: {$ref: "#/components/schemas/Topic"}}}}
@@ -259,7 +273,8 @@ paths:
         "200": {description: The change has been applied to all partitions., content: {application/json: {schema: {$ref: "#/components/schemas/Changed"}}}}
         default: {$ref: "#/components/responses/Error"}
     delete:
-      summary: Removes all logs of a topic. Without force=true, they must be empty.
+      summary: Removes all logs of a topic.
+      description: They must be empty, unless force=true, which deletes their records first.
       parameters: [{$ref: "#/components/parameters/Force"}]
       responses:
         "200": {description: The change has been applied to all partitions., content: {application/json: {schema: {$ref: "#/components/schemas/Changed"}}}}
@@ -267,7 +282,8 @@ paths:
   /v1/topics/{topic}/records:
     parameters: [{$ref: "#/components/parameters/Topic"}]
     delete:
-      summary: Deletes all records of a topic. Requires force=true. Fails with 403 if the topic is compacted and expire_keys is off.
+      summary: Deletes all records, with `?force=true`.
+      description: Fails with 403 if the topic is compacted and expire_keys is off.
       parameters: [{$ref: "#/components/parameters/Force"}]
       responses:
         "200": {description: The change has been applied to all partitions., content: {application/json: {schema: {$ref: "#/components/schemas/Changed"}}}}
@@ -275,7 +291,7 @@ paths:
   /v1/topics/{topic}/retention:
     parameters: [{$ref: "#/components/parameters/Topic"}]
     put:
-      summary: Replaces the retention of each partition.
+      summary: Sets each partition's retention.
       requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/Retention"}}}}
       responses:
         "200": {description: The change has been applied to all partitions., content: {application/json: {schema: {$ref: "#/components/schemas/Changed"}}}}
@@ -321,7 +337,7 @@ paths:
   /v1/topics/{topic}/groups:
     parameters: [{$ref: "#/components/parameters/Topic"}]
     get:
-      summary: The groups of a topic.
+      summary: The topic's groups.
       parameters: [{$ref: "#/components/parameters/FirstRow"}, {$ref: "#/components/parameters/Rows"}]
       responses:
         "200": {description: Success., headers: {Clog-Unconfirmed: {$ref: "#/components/headers/Unconfirmed"}}, content: {application/json: {schema: {$ref: "#/components/schemas/Groups"}}}}
@@ -342,7 +358,8 @@ paths:
   /v1/topics/{topic}/groups/{reader}/offset:
     parameters: [{$ref: "#/components/parameters/Topic"}, {$ref: "#/components/parameters/Reader"}]
     put:
-      summary: Resets a group's offset in each partition. Fails with 409 while the group is running.
+      summary: Moves a stopped group.
+      description: Resets its offset in each partition, to first or end as the body says, or to the time in since. Fails with 409 while the group is running.
       parameters: [{$ref: "#/components/parameters/Since"}]
       requestBody: {required: false, content: {text/plain: {schema: {type: string, enum: [first, end]}}}}
       responses:
@@ -351,7 +368,8 @@ paths:
   /v1/topics/{topic}/groups/{reader}/keep:
     parameters: [{$ref: "#/components/parameters/Topic"}, {$ref: "#/components/parameters/Reader"}]
     put:
-      summary: Sets whether retention keeps the records that the group has not handled.
+      summary: Sets keep in a group's readers.
+      description: Sets whether retention keeps the records that the group has not handled.
       requestBody: {required: true, content: {application/json: {schema: {type: boolean}}}}
       responses:
         "200": {description: The change has been applied to all partitions., content: {application/json: {schema: {$ref: "#/components/schemas/Changed"}}}}
@@ -359,14 +377,16 @@ paths:
   /v1/topics/{topic}/groups/{reader}/paused:
     parameters: [{$ref: "#/components/parameters/Topic"}, {$ref: "#/components/parameters/Reader"}]
     put:
-      summary: Pauses or resumes a group's readers. Pausing fails with 409 while the group is running.
+      summary: Pauses or resumes a group's readers.
+      description: Pausing fails with 409 while the group is running.
       requestBody: {required: true, content: {application/json: {schema: {type: boolean}}}}
       responses:
         "200": {description: The change has been applied to all partitions., content: {application/json: {schema: {$ref: "#/components/schemas/Changed"}}}}
         default: {$ref: "#/components/responses/Error"}
   /v1/logs:
     get:
-      summary: Lists the logs on which the client has any right, sorted by name.
+      summary: The logs.
+      description: Lists those on which the client has any right, sorted by name.
       parameters:
         - {name: prefix, in: query, schema: {type: string, maxLength: 255}}
         - {name: limit, in: query, schema: {$ref: "#/components/schemas/Number"}}
@@ -376,7 +396,7 @@ paths:
   /v1/logs/{log}:
     parameters: [{$ref: "#/components/parameters/Log"}]
     get:
-      summary: A log's id, offsets, size and retention.
+      summary: The log, with its offsets and size.
       parameters: [{$ref: "#/components/parameters/LogId"}]
       responses:
         "200": {description: The log., headers: {Clog-Unconfirmed: {$ref: "#/components/headers/Unconfirmed"}}, content: {application/json: {schema: {$ref: "#/components/schemas/Log"}}}}
@@ -414,7 +434,8 @@ paths:
   /v1/logs/{log}/whole_parts:
     parameters: [{$ref: "#/components/parameters/Log"}, {$ref: "#/components/parameters/LogId"}]
     get:
-      summary: Whether trimming removes only whole parts (the files in the log's parts/ folder).
+      summary: Whether trims remove only whole parts.
+      description: The parts are the files in the log's folder parts/.
       responses:
         "200": {description: The setting., content: {application/json: {schema: {type: boolean}}}}
         default: {$ref: "#/components/responses/Error"}
@@ -427,7 +448,8 @@ paths:
   /v1/logs/{log}/compact:
     parameters: [{$ref: "#/components/parameters/Log"}, {$ref: "#/components/parameters/LogId"}]
     get:
-      summary: Whether the log keeps each key's current value.
+      summary: Whether the log is compacted.
+      description: A compacted log keeps each key's current value.
       responses:
         "200": {description: The setting., content: {application/json: {schema: {type: boolean}}}}
         default: {$ref: "#/components/responses/Error"}
@@ -440,7 +462,8 @@ paths:
   /v1/logs/{log}/expire_keys:
     parameters: [{$ref: "#/components/parameters/Log"}, {$ref: "#/components/parameters/LogId"}]
     get:
-      summary: Whether retention and trimming may delete a key's current value in a compacted log.
+      summary: Whether retention and trims may delete current values.
+      description: This applies to the keys of a compacted log.
       responses:
         "200": {description: The setting., content: {application/json: {schema: {type: boolean}}}}
         default: {$ref: "#/components/responses/Error"}
@@ -453,7 +476,8 @@ paths:
   /v1/logs/{log}/append_time:
     parameters: [{$ref: "#/components/parameters/Log"}, {$ref: "#/components/parameters/LogId"}]
     get:
-      summary: Whether Kafka clients see and search by the append time instead of the producer's timestamp.
+      summary: Whether Kafka clients see the append time.
+      description: They then see it, and search by it, instead of the producer's timestamp.
       responses:
         "200": {description: The setting., content: {application/json: {schema: {type: boolean}}}}
         default: {$ref: "#/components/responses/Error"}
@@ -466,8 +490,8 @@ paths:
   /v1/logs/{log}/compaction:
     parameters: [{$ref: "#/components/parameters/Log"}, {$ref: "#/components/parameters/LogId"}]
     post:
-      summary: Compacts the log up to its last record or its slowest reader and waits for the result.
-      description: Fails with 409 and ETXTBSY if a reader keeps a value readable that was replaced or removed before the request.
+      summary: Compacts the log now.
+      description: Compacts up to the last record or the slowest reader, and waits for the result. Fails with 409 and ETXTBSY if a reader keeps a value readable that was replaced or removed before the request.
       parameters:
         - {name: below, in: query, schema: {$ref: "#/components/schemas/Number"}, description: Compacts only the records before this offset.}
         - {name: wait, in: query, schema: {type: integer, minimum: 0, maximum: 600, default: 20}, description: Seconds to wait for the compaction to finish.}
@@ -478,12 +502,14 @@ paths:
   /v1/logs/{log}/locks:
     parameters: [{$ref: "#/components/parameters/Log"}, {$ref: "#/components/parameters/LogId"}]
     get:
-      summary: Lists the locks on the log's keys, with their holders and waiters.
+      summary: The locks on keys.
+      description: Lists their holders and waiters.
       responses:
         "200": {description: "Sorted by key, holders before waiters.", content: {application/json: {schema: {$ref: "#/components/schemas/Locks"}}}}
         default: {$ref: "#/components/responses/Error"}
     delete:
-      summary: Breaks the locks that are held on a key. It passes to the next waiter once their leases have run out.
+      summary: Breaks the locks on a key.
+      description: Breaks those that are held, and fails with 404 if there are none. The key passes to the next waiter once their leases have run out.
       parameters:
         - {name: name, in: query, required: true, schema: {type: string}, description: "The key: any bytes, percent-encoded. + stands for a space."}
         - {name: pid, in: query, schema: {type: integer, minimum: 1}, description: Breaks only the locks of the holder with this process id.}
@@ -493,7 +519,8 @@ paths:
   /v1/logs/{log}/keys:
     parameters: [{$ref: "#/components/parameters/Log"}, {$ref: "#/components/parameters/LogId"}]
     get:
-      summary: Lists a page of a compacted log's keys, in byte order. A page may have fewer keys than the limit.
+      summary: A page of keys.
+      description: The log must be compacted. Keys are in byte order, and a page may have fewer than the limit. To follow changes, tail the log from the first page's as_of.
       parameters:
         - {name: prefix, in: query, schema: {type: string}}
         - {name: after, in: query, schema: {type: string}, description: The page begins after this key.}
@@ -506,11 +533,12 @@ paths:
     parameters:
       - {$ref: "#/components/parameters/Log"}
       - {$ref: "#/components/parameters/LogId"}
-      - {name: key, in: path, required: true, schema: {type: string}, description: "Any bytes, percent-encoded. For the empty key and the keys . and .., send the same requests to /keys/?name=KEY. In a query, + stands for a space."}
-      - {name: If-Match, in: header, schema: {type: string, maxLength: 255}, description: "An ETag, a list of ETags, or *. A weak ETag never matches."}
-      - {name: If-None-Match, in: header, schema: {type: string, maxLength: 255}, description: "An ETag, a list of ETags, or *. Date conditions are ignored because values have no Last-Modified."}
+      - {name: key, in: path, required: true, schema: {type: string}, description: "Any bytes, percent-encoded. It may contain /. For the empty key and the keys . and .., send the same requests to /keys/?name=KEY. In a query, + stands for a space."}
+      - {name: If-Match, in: header, schema: {type: string, maxLength: 255}, description: "An ETag, a list of ETags, or *, which requires that the key exists. A weak ETag never matches. If a condition fails, the response is 412, with the key's current ETag. An ETag survives compaction, and never matches in a recreated log or a restored cluster."}
+      - {name: If-None-Match, in: header, schema: {type: string, maxLength: 255}, description: "An ETag, a list of ETags, or *, which requires that the key does not exist. Date conditions are ignored because values have no Last-Modified."}
     get:
       summary: A key's current value.
+      description: The value is the latest one, or else the request fails with 503. With stale=true the member answers from its own copy, even without a leader.
       parameters: [{$ref: "#/components/parameters/Stale"}]
       responses:
         "200":
@@ -529,7 +557,7 @@ paths:
     put:
       summary: Sets a key's value to the request body, regardless of Content-Type. Without a condition or upsert, it works on any log.
       parameters:
-        - {name: upsert, in: query, schema: {type: boolean}, description: "Looks up the key first and returns 201 if it is new. Requires a compacted log and the 'read' right."}
+        - {name: upsert, in: query, schema: {type: boolean}, description: "Looks up the key first and returns 201 if it is new. Like a condition or a rename, it requires a compacted log and the 'read' right."}
         - {name: Clog-Headers, in: header, schema: {$ref: "#/components/schemas/ClogHeaders"}}
         - {name: Clog-Producer-Time, in: header, schema: {$ref: "#/components/schemas/ClogProducerTime"}}
       requestBody: {required: true, content: {"*/*": {schema: {type: string, format: binary}}}}
@@ -560,7 +588,7 @@ paths:
   /v1/logs/{log}/readers/{reader}:
     parameters: [{$ref: "#/components/parameters/Log"}, {$ref: "#/components/parameters/LogId"}, {$ref: "#/components/parameters/Reader"}]
     get:
-      summary: Returns a reader's offset, lag and activity.
+      summary: The reader, with its lag and activity.
       responses:
         "200": {description: The reader., content: {application/json: {schema: {$ref: "#/components/schemas/Reader"}}}}
         default: {$ref: "#/components/responses/Error"}
@@ -580,7 +608,7 @@ paths:
   /v1/logs/{log}/readers/{reader}/offset:
     parameters: [{$ref: "#/components/parameters/Log"}, {$ref: "#/components/parameters/LogId"}, {$ref: "#/components/parameters/Reader"}]
     get:
-      summary: The first offset that the reader has not handled.
+      summary: The offset of its first unhandled record.
       responses:
         "200": {description: The offset., content: {application/json: {schema: {$ref: "#/components/schemas/Number"}}}}
         default: {$ref: "#/components/responses/Error"}
@@ -596,7 +624,7 @@ paths:
   /v1/logs/{log}/readers/{reader}/keep:
     parameters: [{$ref: "#/components/parameters/Log"}, {$ref: "#/components/parameters/LogId"}, {$ref: "#/components/parameters/Reader"}]
     get:
-      summary: Whether retention keeps the records that the reader has not handled.
+      summary: Whether retention keeps its unhandled records.
       responses:
         "200": {description: The setting., content: {application/json: {schema: {type: boolean}}}}
         default: {$ref: "#/components/responses/Error"}
@@ -622,19 +650,20 @@ paths:
   /v1/logs/{log}/readers/{reader}/next:
     parameters: [{$ref: "#/components/parameters/Log"}, {$ref: "#/components/parameters/LogId"}, {$ref: "#/components/parameters/Reader"}]
     post:
-      summary: Acknowledges the previous response and waits for the next records. Records that workers have acknowledged are left out.
+      summary: Acknowledges a response, and returns the next records.
+      description: Records that workers have acknowledged are left out, and in a compacted log the offsets may have gaps. A request without ack counts as a new consumer. A receipt acknowledges nothing once the reader was moved, another consumer took over, or the cluster was restored or recovered.
       parameters:
         - {$ref: "#/components/parameters/Ack"}
         - {name: limit, in: query, schema: {type: integer, minimum: 1, default: 1}}
         - {name: wait, in: query, schema: {type: integer, minimum: 0, maximum: 600, default: 20}, description: "Seconds to wait for the reader and for a record. If another consumer holds the reader, the 409 comes after at least 2 seconds."}
-        - {name: lease, in: query, schema: {type: integer, minimum: 0, maximum: 600, default: 5}, description: "Seconds to keep the reader after the response, limited by the reader's timeout."}
+        - {name: lease, in: query, schema: {type: integer, minimum: 0, maximum: 600, default: 5}, description: "Seconds to keep the reader after the response, limited by the reader's timeout. A waiting consumer takes over about 3 seconds later."}
       responses:
         "200":
           description: One line of JSON per record, or the records' bytes concatenated. A truncated response lacks its final chunk; over HTTP/1.0, the connection ends with an error.
           headers:
             Clog-Receipt: {schema: {type: string}}
-            Clog-Trimmed: {schema: {$ref: "#/components/schemas/Number"}}
-            Clog-Warning: {required: false, schema: {type: string}, description: "The records may include jobs that are not due yet."}
+            Clog-Trimmed: {schema: {$ref: "#/components/schemas/Number"}, description: How many records were trimmed before the reader reached them.}
+            Clog-Warning: {required: false, schema: {type: string}, description: "The receipt has acknowledged nothing, or the records may include jobs that are not due yet."}
             Clog-First-Offset: {schema: {$ref: "#/components/schemas/Number"}}
             Clog-Next-Offset: {schema: {$ref: "#/components/schemas/Number"}}
             Clog-Log-Id: {schema: {$ref: "#/components/schemas/Number"}}
@@ -650,7 +679,8 @@ paths:
   /v1/logs/{log}/readers/{reader}/release:
     parameters: [{$ref: "#/components/parameters/Log"}, {$ref: "#/components/parameters/LogId"}, {$ref: "#/components/parameters/Reader"}]
     post:
-      summary: With ack, acknowledges the previous response and frees the reader. With receipt, hands a job back without counting an attempt.
+      summary: Frees the reader, or hands a job back.
+      description: With ack, acknowledges the previous response and frees the reader for another consumer. With receipt, hands a job back without counting an attempt.
       parameters:
         - {$ref: "#/components/parameters/Ack"}
         - {name: receipt, in: query, schema: {type: string}, description: The Clog-Receipt header returned by /take.}
@@ -672,14 +702,16 @@ paths:
   /v1/logs/{log}/readers/{reader}/skipped:
     parameters: [{$ref: "#/components/parameters/Log"}, {$ref: "#/components/parameters/LogId"}, {$ref: "#/components/parameters/Reader"}]
     get:
-      summary: Returns how many records were skipped or trimmed before the reader had handled them.
+      summary: How many records the reader has missed.
+      description: Counts the records that were skipped or trimmed before the reader had handled them.
       responses:
         "200": {description: The count., content: {application/json: {schema: {$ref: "#/components/schemas/Number"}}}}
         default: {$ref: "#/components/responses/Error"}
   /v1/logs/{log}/readers/{reader}/outcomes:
     parameters: [{$ref: "#/components/parameters/Log"}, {$ref: "#/components/parameters/LogId"}, {$ref: "#/components/parameters/Reader"}]
     get:
-      summary: Counts the jobs that workers have done, and their failed attempts, in the leader's current term.
+      summary: Counts done jobs and failed attempts.
+      description: The counts cover the leader's current term, so they start again at an election.
       responses:
         "200":
           description: The counts, modulo 2^32. The object is empty if the leader does not report them, or the reader is not used as a work queue.
@@ -688,7 +720,8 @@ paths:
   /v1/logs/{log}/readers/{reader}/handled:
     parameters: [{$ref: "#/components/parameters/Log"}, {$ref: "#/components/parameters/LogId"}, {$ref: "#/components/parameters/Reader"}]
     get:
-      summary: Lists the records that the reader has handled, which are all below its offset and some ranges above it.
+      summary: The records that are done.
+      description: They are all records below the reader's offset, and some ranges above it.
       parameters: [{name: from, in: query, schema: {$ref: "#/components/schemas/Number"}, description: The lowest offset of a range to list.}]
       responses:
         "200":
@@ -706,7 +739,7 @@ paths:
   /v1/logs/{log}/readers/{reader}/delivery:
     parameters: [{$ref: "#/components/parameters/Log"}, {$ref: "#/components/parameters/LogId"}, {$ref: "#/components/parameters/Reader"}]
     get:
-      summary: Returns the reader's delivery settings.
+      summary: The delivery settings.
       responses:
         "200": {description: The settings., content: {application/json: {schema: {$ref: "#/components/schemas/Delivery"}}}}
         default: {$ref: "#/components/responses/Error"}
@@ -731,14 +764,16 @@ paths:
   /v1/logs/{log}/readers/{reader}/holders:
     parameters: [{$ref: "#/components/parameters/Log"}, {$ref: "#/components/parameters/LogId"}, {$ref: "#/components/parameters/Reader"}]
     get:
-      summary: Lists the workers that hold jobs, and any consumer that holds the whole reader.
+      summary: The workers that hold jobs.
+      description: Also lists a consumer that holds the whole reader.
       responses:
         "200": {description: Sorted by offset., content: {application/json: {schema: {$ref: "#/components/schemas/Holders"}}}}
         default: {$ref: "#/components/responses/Error"}
   /v1/logs/{log}/readers/{reader}/redrive:
     parameters: [{$ref: "#/components/parameters/Log"}, {$ref: "#/components/parameters/LogId"}, {$ref: "#/components/parameters/Reader"}]
     post:
-      summary: Requeues the reader's dead letters by appending them to its log. Safe to repeat; none is requeued twice.
+      summary: Requeues the dead letters.
+      description: Appends them to the reader's log. Safe to repeat; none is requeued twice.
       requestBody:
         required: false
         content:
@@ -769,7 +804,8 @@ paths:
   /v1/logs/{log}/readers/{reader}/failing:
     parameters: [{$ref: "#/components/parameters/Log"}, {$ref: "#/components/parameters/LogId"}, {$ref: "#/components/parameters/Reader"}]
     get:
-      summary: Lists the jobs that have failed and are not done.
+      summary: The failed jobs.
+      description: Lists the jobs that have failed and are not done.
       parameters:
         - {name: from, in: query, schema: {$ref: "#/components/schemas/Number"}, description: The lowest offset to list.}
         - {name: limit, in: query, schema: {type: integer, minimum: 1}, description: "The maximum number of rows. A response never has more than 4,096."}
@@ -779,7 +815,8 @@ paths:
   /v1/logs/{log}/readers/{reader}/waiting:
     parameters: [{$ref: "#/components/parameters/Log"}, {$ref: "#/components/parameters/LogId"}, {$ref: "#/components/parameters/Reader"}]
     get:
-      summary: Lists the unfinished jobs that have failed, were postponed or have a due time.
+      summary: All waiting jobs.
+      description: Lists the unfinished jobs that have failed, were postponed or have a due time.
       parameters:
         - {name: from, in: query, schema: {$ref: "#/components/schemas/Number"}, description: The lowest offset to list.}
         - {name: limit, in: query, schema: {type: integer, minimum: 1}, description: "The maximum number of rows. A response never has more than 4,096."}
@@ -789,7 +826,8 @@ paths:
   /v1/logs/{log}/readers/{reader}/wake:
     parameters: [{$ref: "#/components/parameters/Log"}, {$ref: "#/components/parameters/LogId"}, {$ref: "#/components/parameters/Reader"}]
     post:
-      summary: Makes the job at an offset due now, or does so for all jobs whose last attempt failed.
+      summary: Makes waiting jobs due now.
+      description: The body is the offset of one job, or all for every job whose last attempt failed.
       requestBody:
         required: true
         content: {application/json: {schema: {oneOf: [{$ref: "#/components/schemas/Number"}, {type: string, enum: [all]}]}}}
@@ -799,7 +837,8 @@ paths:
   /v1/logs/{log}/readers/{reader}/skip:
     parameters: [{$ref: "#/components/parameters/Log"}, {$ref: "#/components/parameters/LogId"}, {$ref: "#/components/parameters/Reader"}]
     post:
-      summary: Marks the job at an offset as done, even while a worker holds it.
+      summary: Marks a job as done.
+      description: The body is the job's offset. This works even while a worker holds the job.
       requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/Number"}}}}
       responses:
         "200": {description: The job is done., content: {application/json: {schema: {$ref: "#/components/schemas/Nothing"}}}}
@@ -807,7 +846,8 @@ paths:
   /v1/logs/{log}/readers/{reader}/take:
     parameters: [{$ref: "#/components/parameters/Log"}, {$ref: "#/components/parameters/LogId"}, {$ref: "#/components/parameters/Reader"}]
     post:
-      summary: Takes one job, which no other worker gets until it is returned or its lease ends.
+      summary: Takes one job.
+      description: No other worker gets it until it is returned or its lease ends.
       parameters:
         - {name: wait, in: query, schema: {type: integer, minimum: 0, maximum: 600, default: 20}, description: Seconds to wait for a record.}
         - {$ref: "#/components/parameters/Lease"}
@@ -832,7 +872,8 @@ paths:
   /v1/logs/{log}/readers/{reader}/ok:
     parameters: [{$ref: "#/components/parameters/Log"}, {$ref: "#/components/parameters/LogId"}, {$ref: "#/components/parameters/Reader"}]
     post:
-      summary: Acknowledges a job. This still succeeds after the lease has ended, unless another worker has taken the job.
+      summary: Acknowledges the job.
+      description: This still succeeds after the lease has ended, unless another worker has taken the job.
       parameters:
         - {$ref: "#/components/parameters/Receipt"}
       responses:
@@ -841,7 +882,8 @@ paths:
   /v1/logs/{log}/readers/{reader}/working:
     parameters: [{$ref: "#/components/parameters/Log"}, {$ref: "#/components/parameters/LogId"}, {$ref: "#/components/parameters/Reader"}]
     post:
-      summary: Renews the lease and restarts the reader's timeout.
+      summary: Renews the job's lease.
+      description: Also restarts the reader's timeout.
       parameters:
         - {$ref: "#/components/parameters/Receipt"}
         - {$ref: "#/components/parameters/Lease"}
@@ -851,7 +893,8 @@ paths:
   /v1/logs/{log}/readers/{reader}/retry:
     parameters: [{$ref: "#/components/parameters/Log"}, {$ref: "#/components/parameters/LogId"}, {$ref: "#/components/parameters/Reader"}]
     post:
-      summary: Hands a job back and counts a failed attempt.
+      summary: Counts a failed attempt.
+      description: Hands the job back.
       parameters:
         - {$ref: "#/components/parameters/Receipt"}
       requestBody:
@@ -869,7 +912,8 @@ paths:
   /v1/logs/{log}/readers/{reader}/fail:
     parameters: [{$ref: "#/components/parameters/Log"}, {$ref: "#/components/parameters/LogId"}, {$ref: "#/components/parameters/Reader"}]
     post:
-      summary: Hands a job back and counts a failed attempt. With final, it is the last attempt.
+      summary: Counts a failed attempt, which `final` makes the last.
+      description: Hands the job back. With final, it becomes a dead letter at once.
       parameters:
         - {$ref: "#/components/parameters/Receipt"}
       requestBody:
@@ -886,7 +930,7 @@ paths:
         default: {$ref: "#/components/responses/Error"}
   /v1/acl:
     get:
-      summary: The access list.
+      summary: The access list, as text.
       responses:
         "200": {description: Its text., headers: {Clog-Unconfirmed: {$ref: "#/components/headers/Unconfirmed"}}, content: {text/plain: {schema: {type: string}}}}
         default: {$ref: "#/components/responses/Error"}
@@ -907,12 +951,13 @@ paths:
         default: {$ref: "#/components/responses/Error"}
   /v1/tokens:
     get:
-      summary: Lists the tokens, without their secrets.
+      summary: The tokens, without their secrets.
       responses:
         "200": {description: The tokens., headers: {Clog-Unconfirmed: {$ref: "#/components/headers/Unconfirmed"}}, content: {application/json: {schema: {$ref: "#/components/schemas/Tokens"}}}}
         default: {$ref: "#/components/responses/Error"}
     post:
-      summary: Creates a token. Its secret appears only in this response.
+      summary: Creates a token.
+      description: Its secret appears only in this response.
       requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/NewToken"}}}}
       responses:
         "201": {description: The change is committed., content: {application/json: {schema: {$ref: "#/components/schemas/Token"}}}}
@@ -934,19 +979,22 @@ paths:
   /livez:
     get:
       summary: Whether the process is running.
+      description: It needs no right.
       security: []
       responses:
         "200": {description: It is running., content: {text/plain: {schema: {type: string}}}}
   /readyz:
     get:
       summary: Whether this member accepts appends.
+      description: It needs no right.
       security: []
       responses:
         "200": {description: It accepts appends., content: {text/plain: {schema: {type: string}}}}
         "503": {description: It does not accept appends; the body says why., content: {text/plain: {schema: {type: string}}}}
   /v1/queues:
     get:
-      summary: The work queues of all logs that the client may read or administer.
+      summary: All work queues.
+      description: Lists those of the logs that the client may read or administer.
       responses:
         "200":
           description: The readers that are work queues, in no particular order.
@@ -974,7 +1022,7 @@ paths:
         default: {$ref: "#/components/responses/Error"}
   /v1/dead-letters:
     get:
-      summary: The readers that have a dead-letter log.
+      summary: The readers with a dead-letter log.
       description: A reader is listed if the client may read or administer its log, and has some right on the dead-letter log.
       responses:
         "200":
@@ -1012,7 +1060,7 @@ components:
     Since: {name: since, in: query, schema: {type: string, maxLength: 64}, description: "Instead of from: an age such as 1h, ISO 8601, or seconds since 1970."}
     Ack: {name: ack, in: query, schema: {type: string}, description: The Clog-Receipt of the last response that you have handled.}
     Receipt: {name: receipt, in: query, required: true, schema: {type: string}, description: The Clog-Receipt header returned by /take.}
-    Lease: {name: lease, in: query, schema: {type: integer, minimum: 0, maximum: 600}, description: "Seconds to hold the job; by default the reader's timeout, or 60 without one. If the member fails, the worker keeps the job for about 3 more seconds, and can continue on another member."}
+    Lease: {name: lease, in: query, schema: {type: integer, minimum: 0, maximum: 600}, description: "Seconds to hold the job; by default the reader's timeout, or 60 without one. No lease outlasts that timeout. If the member fails, the worker keeps the job for about 3 more seconds, and can continue on another member."}
   headers:
     Unconfirmed:
       required: false
@@ -1021,7 +1069,7 @@ components:
   securitySchemes:
     token: {type: http, scheme: bearer, description: A clog token or a JSON Web Token.}
   responses:
-    Error: {description: The request failed., headers: {Clog-Refusal: {description: "The name of the cause, such as NO_SUCH_KEY.", schema: {type: string}}, Clog-Unconfirmed: {$ref: "#/components/headers/Unconfirmed"}}, content: {application/json: {schema: {$ref: "#/components/schemas/Error"}}}}
+    Error: {description: "The request failed. docs/reference/errors.md lists the statuses. These causes exist only in HTTP: 400, the request is not valid HTTP; 403, it comes from a web page of another origin; 404, the path does not exist; 405, the path does not support the method; 411, the body has no length; 412, If-Match or a similar condition is not met; 415, the Content-Type or Content-Encoding is not supported; 431, the headers are too many or too large; 501, the Transfer-Encoding is not chunked. Conditions work on records and keys, and any other change that depends on an entity tag fails with 412. A request that a proxy might parse differently is refused, and its connection is closed. That includes repeated Content-Length or Host headers, folded headers, bare LF, and trailers.", headers: {Clog-Refusal: {description: "The name of the cause, such as NO_SUCH_KEY.", schema: {type: string}}, Clog-Unconfirmed: {$ref: "#/components/headers/Unconfirmed"}}, content: {application/json: {schema: {$ref: "#/components/schemas/Error"}}}}
   schemas:
     Number: {type: integer, format: int64, minimum: 0, maximum: 9223372036854775807}
     Base64: {type: string, format: byte}
@@ -1162,8 +1210,8 @@ components:
         partitions: {$ref: "#/components/schemas/Number"}
         failing: {$ref: "#/components/schemas/Number"}
         paused: {$ref: "#/components/schemas/Number"}
-        kafka: {type: boolean}
-        state: {type: string, enum: [stable, rebalancing, empty, unknown]}
+        kafka: {type: boolean, description: False for a plain reader or work queue.}
+        state: {type: string, enum: [stable, rebalancing, empty, unknown], description: "A group that could not be stored looks empty, and a follower without --kafka shows unknown."}
         member_count: {$ref: "#/components/schemas/Number"}
         workers: {type: integer, minimum: 0, description: The number of workers in a non-Kafka group. Only the leader reports it.}
         members: {type: array, items: {$ref: "#/components/schemas/GroupMember"}}
@@ -1452,6 +1500,7 @@ components:
               sync_seconds: {$ref: "#/components/schemas/Latency"}
     Latency:
       type: object
+      description: For appends, the time from their arrival at this member to the response. For syncs, the time that its disk took to write and sync.
       required: [median, p99]
       properties:
         median: {type: number}

@@ -1,9 +1,9 @@
-"""docs/openapi.yaml agrees with the table of HTTP's routes, and an incomplete row does not compile.
+"""docs/openapi.yaml and the manual agree with the table of HTTP's routes, and an incomplete row does not compile.
 
     test_routes.py CC...
 """
 
-import collections
+import os
 import pathlib
 import re
 import subprocess
@@ -11,51 +11,25 @@ import sys
 import tempfile
 import unittest
 
-import yaml
+from pages import ROOT, reference
 
-from pages import ROOT, text
+sys.path.append(os.path.join(ROOT, "docs"))
+from routes import DESCRIPTION, page, query, served  # noqa: E402  # it makes the tables of docs/reference/http.md
 
 CC = sys.argv[1:] or ["cc"]
-PREFIXES = {"CLUSTER": "", "LOG": "/v1/logs/{log}", "READER": "/v1/logs/{log}/readers/{reader}",
-            "TOPIC": "/v1/topics/{topic}", "GROUP": "/v1/topics/{topic}/groups/{reader}"}
-Row = collections.namedtuple("Row", "method scope path right body handler query options")
-DESCRIPTION = yaml.load(text("docs/openapi.yaml"), yaml.CSafeLoader)
-
-
-def table():
-    """The rows for each (method, path) that is served."""
-    source = text("net/http/routes.def")
-    pattern = r'^ROUTE\((\w+), (\w+), "(.*?)", (\w+), (\w+), (\w+), "(.*?)"([^)]*)\)'.replace(" ", r"\s+")
-    rows = [Row(*found) for found in re.findall(pattern, source, re.M)]
-    assert len(rows) == source.count("\nROUTE")
-    of_logs, of_readers = (re.findall(r"^\tFLAG\(\w+, (\w+),", part, re.M)
-                           for part in text("service/flags.h").split("#define SERVICE_READER_FLAGS("))
-    routes = collections.defaultdict(list)
-    for row in rows:
-        flags = of_readers if row.scope in ("READER", "GROUP") else of_logs
-        for prefix in [PREFIXES[row.scope]] + ["/v1"] * (".short_path" in row.options):
-            for path in {row.path.replace("{flag}", flag) for flag in flags}:
-                routes[row.method.lower(), prefix + path].append(row)
-    return routes
-
-
-def query_of(method, path):
-    """The names of the described query parameters."""
-    item = DESCRIPTION["paths"][path]
-    shared = DESCRIPTION["components"]["parameters"]
-    parameters = [shared[one["$ref"].split("/")[-1]] if "$ref" in one else one
-                  for one in item.get("parameters", []) + item[method].get("parameters", [])]
-    return {one["name"] for one in parameters if one["in"] == "query"}
 
 
 class Described(unittest.TestCase):
     maxDiff = None
-    routes = table()
+    routes = served()
     operations = {(method, path): item[method] for path, item in DESCRIPTION["paths"].items()
                   for method in item if method != "parameters"}
 
     def test_paths_and_methods(self):
         self.assertEqual(set(self.operations), set(self.routes))
+
+    def test_the_page_is_made_from_the_table(self):
+        self.assertEqual(reference("http"), page(reference("http")), "run docs/routes.py")
 
     def test_only_public_routes_need_no_credentials(self):
         self.assertEqual({route for route, operation in self.operations.items() if operation.get("security") == []},
@@ -75,7 +49,7 @@ class Described(unittest.TestCase):
             if "{log}" in path and not (rows[0].scope == "LOG" and ".creates" in rows[0].options):
                 names.add("id")
             with self.subTest((method, path)):
-                self.assertEqual(query_of(method, path), names)
+                self.assertEqual({one["name"] for one in query(method, path)}, names)
 
 
 class Compiled(unittest.TestCase):
