@@ -9,7 +9,8 @@
  * on the way is tried again by the library itself, and is appended once.
  *
  * A handle belongs to the cluster that it was opened on. Once a restore or a recovery has replaced that, every call fails with
- * -EREMCHG (refused): close the handle, open a new one, and check the offsets that you remember. */
+ * -EREMCHG (refused): close the handle, open a new one, and check the offsets that you remember. An append that was in
+ * progress then has an unknown outcome. */
 #ifndef CLOG_CLIENT_LIB_CLOG_H
 #define CLOG_CLIENT_LIB_CLOG_H
 
@@ -30,7 +31,8 @@ extern "C" {
 /* A log that is open. */
 struct clog_log;
 
-/* Copied. Without TLS a token goes only to this machine, unless servers begins with "plaintext://". */
+/* Copied. Without TLS a token goes only to this machine, unless servers begins with "plaintext://". The client then uses only
+ * those servers, and discovers no others. Where a message mentions --tls, it means tls_folder. */
 struct clog_options {
 	const char *servers;    /* HOST:PORT[,HOST:PORT...]: where to begin */
 	const char *tls_folder; /* ca.pem, and cert.pem and key.pem where there are any; NULL: no TLS */
@@ -88,7 +90,8 @@ enum {
 	CLOG_NEWLINE = 2     /* joined views, such as the file `stream`, show a newline after the value */
 };
 
-/* What a record may carry besides its value, at most 64 KiB in all. All zeros: nothing. */
+/* What a record may carry besides its value, at most 64 KiB in all. All zeros: nothing. To copy a record, pass its attributes on
+ * unchanged. */
 struct clog_attributes {
 	struct clog_bytes key;
 	const struct clog_header *headers; /* names may repeat, and keep their order */
@@ -170,8 +173,8 @@ int clog_flag(struct clog_log *log, const char *reader, const char *flag, int *o
 int clog_set_flag(struct clog_log *log, const char *reader, const char *flag, int on);
 /* Compacts the log now, up to its last record or to its slowest reader. Waits until that is done, even past the deadline,
  * and gives the log's new first offset, unless that is NULL. -EMEDIUMTYPE: the log is not compacted; -EIO: a damaged record
- * stops it; -ENOSPC; -ETXTBSY: a reader keeps a value readable that was replaced or removed before the call (a server
- * before 0.6.0 cannot tell). It is safe to repeat. */
+ * stops it; -ENOSPC; -ETXTBSY: a reader keeps a value readable that was replaced or removed before the call (an older
+ * server cannot tell). It is safe to repeat. */
 int clog_compact_now(struct clog_log *log, uint64_t *first_offset);
 
 /* The next three take any handle of the cluster. clog_open gives one to whoever has a right on some log. */
@@ -237,7 +240,23 @@ uint64_t clog_key_tag(uint64_t version, uint64_t time_ns);
  * unless that is NULL: to the new version or, with -EEXIST (a condition has failed), to the one that it found, which may be
  * CLOG_KEY_ABSENT. -EAGAIN: other writers of the key came between too often. */
 
-/* Sets a key's value. attributes may be NULL; their key is ignored. */
+/* Sets a key's value. attributes may be NULL; their key is ignored. This loop increments a counter, however many processes run
+ * it at once:
+ *
+ *     const struct clog_bytes name = {"visits", 6};
+ *     int status;
+ *     do {
+ *         uint64_t count = 0;
+ *         status = clog_key_get(log, name, 0, &record);
+ *         if (status != 0 && status != -ENOENT)
+ *             return 1;
+ *         if (status == 0 && record.size == sizeof count)
+ *             memcpy(&count, record.data, sizeof count);
+ *         count++;
+ *         status = clog_key_put(log, name, (struct clog_bytes){&count, sizeof count}, NULL,
+ *                               status == 0 ? record.offset : CLOG_KEY_ABSENT, NULL);
+ *     } while (status == -EEXIST);
+ */
 int clog_key_put(struct clog_log *log, struct clog_bytes key, struct clog_bytes value,
                  const struct clog_attributes *attributes, uint64_t condition, uint64_t *version);
 /* Adds to the end of a key's value, or creates the key. Concurrent calls lose nothing. */
@@ -290,7 +309,16 @@ int clog_reader_list(struct clog_log *log, int (*each)(const struct clog_reader_
 
 /* An open reader. One process in the cluster gets its records at a time; the others wait, and take over when that one closes it,
  * dies or is cut off. Unlike a log's handle it has a thread, with all signals blocked, which holds the reader between calls.
- * It gets every record at once: only a clog_worker waits for due times, delays and retry pauses. */
+ * It gets every record at once: only a clog_worker waits for due times, delays and retry pauses. A consumer looks like this:
+ *
+ *     struct clog_reader *reader;
+ *     struct clog_record record;
+ *     if (clog_reader_open(&reader, &options, "orders", "billing", sentence) != 0)
+ *         return 1;
+ *     while (clog_reader_next(reader, -1, &record) == 0 && handle(record.data, record.size) == 0)
+ *         clog_reader_acknowledge(reader);
+ *     return clog_reader_close(reader) != 0;
+ */
 struct clog_reader;
 
 /* Opens an existing reader of a log (NULL: "log"), without waiting for its turn. As clog_open_log. */
@@ -403,7 +431,22 @@ int clog_reader_waiting(struct clog_log *log, const char *name,
 int clog_reader_wake(struct clog_log *log, const char *name, uint64_t offset, uint64_t *woken);
 
 /* A worker has at most one record in hand. Like an open reader it has a thread, which keeps that record between calls, also when
- * a server fails. If the process dies, the record goes to another worker as a failed attempt. */
+ * a server fails. If the process dies, the record goes to another worker as a failed attempt. Run this loop in any number of
+ * threads or processes, each with its own worker. A long job must call clog_worker_working before the reader's timeout expires.
+ *
+ *     struct clog_worker *worker;
+ *     struct clog_record job;
+ *     if (clog_worker_open(&worker, &options, "jobs", "resize", sentence) != 0)
+ *         return 1;
+ *     while (clog_worker_take(worker, -1, &job, NULL) == 0) {
+ *         if (handle(job.data, job.size) == 0)
+ *             clog_worker_ok(worker);
+ *         else
+ *             clog_worker_retry(worker, 0, "the image cannot be read");
+ *     }
+ *     fprintf(stderr, "%s\n", clog_worker_sentence(worker));
+ *     clog_worker_close(worker);
+ */
 struct clog_worker;
 
 /* Opens a worker on an existing reader of a log (NULL: "log"). As clog_reader_open. */

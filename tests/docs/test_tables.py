@@ -1,4 +1,4 @@
-"""The tables of the reference agree with those of the code: paths, routes, calls and errors."""
+"""The tables of the reference agree with those of the code: settings, files, requests and errors."""
 
 import glob
 import os
@@ -12,12 +12,6 @@ from pages import ROOT, reference, rows, sources, text
 
 sys.path.append(os.path.join(ROOT, "docs"))
 import errors  # noqa: E402  # it makes docs/reference/errors.md
-
-
-def quoted(name):
-    """The words between backticks in a page's tables."""
-    tables = "\n".join(line for line in reference(name).splitlines() if line.startswith("|"))
-    return {word for span in re.findall(r"`([^`]+)`", tables) for word in re.findall(r"\w+", span)}
 
 
 class Settings(unittest.TestCase):
@@ -45,7 +39,7 @@ class Settings(unittest.TestCase):
             row = reference("events").split(f"| `{event}` |")[1].split("\n")[0]
             self.assertEqual(keys - set(re.findall(r"\w+", row)), set(), f"{event} lacks these: run docs/events.py")
         for key, _ in fields:
-            self.assert_has("docs/reference/readers.md", f"{key}=")
+            self.assert_has("docs/reference/queues.md", f"{key}=")
             if key not in ("attempts", "dead_letter"):  # these are the feature dead_letters
                 self.assert_has("tests/sim/features/table.h", f'"{key}"')
 
@@ -60,38 +54,12 @@ class Interfaces(unittest.TestCase):
                  for word in re.findall(r"[a-z_]+", span)}
         self.assertEqual(shown, names)
 
-    def test_http_has_the_requests_of_its_page(self):
-        """tests/system/http/http_described.py compares openapi.yaml with the server."""
-        def plain(path):
-            path = re.sub(r"\{\w+\}|\b(?:NAME|KEY|R|N)\b", "*", path.split("?")[0])
-            return re.sub(r"^/v1/logs/\*/(?=records|lines|tail|retention)", "/v1/", path)
-
-        paths = yaml.load(text("docs/openapi.yaml"), yaml.CSafeLoader)["paths"]
-        served = {(method.upper(), plain(path)) for path in paths for method in paths[path] if method != "parameters"}
-        shown = set()
-        for heading, below in {"Requests": "", "Logs": "", "Topics and groups": "", "Readers": "/v1/logs/NAME",
-                               "Keys": "/v1/logs/NAME", "Work queues": "/v1/logs/NAME/readers/R"}.items():
-            for row in rows("http", heading):
-                methods = []
-                for method, path in re.findall(r"`(GET|PUT|PATCH|POST|DELETE)(?: (/[^`]*))?`", row[0]):
-                    methods.append(method)
-                    while path and methods:
-                        shown.add((methods.pop(), plain(below + path)))
-        self.assertEqual(shown, served)
-
-    def test_the_page_of_grpc_has_every_call(self):
-        calls = set(re.findall(r"^ *rpc (\w+)\(", sources("proto/log.proto", "proto/clog.proto"), re.M))
+    def test_every_call_of_grpc_has_a_comment(self):
+        """The manual leaves the calls to the .proto files."""
+        services = sources("proto/log.proto", "proto/clog.proto")
+        calls = set(re.findall(r"^ *rpc (\w+)\(", services, re.M))
         self.assertIn("Produce", calls)
-        self.assertEqual(calls - quoted("grpc"), set())
-
-    def test_the_page_of_libclog_has_the_functions_of_the_header(self):
-        declared = set(re.findall(r"^[a-z][\w *]*?\b(clog_\w+)\(", text("client/lib/clog.h"), re.M))
-        shown = set()
-        for row in rows("libclog", "libclog, the client library"):
-            names = re.findall(r"`(\w+)`", row[0])
-            stem = "_".join(names[0].split("_")[:2])
-            shown |= {stem + name if name.startswith("_") else name for name in names}
-        self.assertEqual(shown, declared)
+        self.assertEqual(set(re.findall(r"^ *// .*\n *rpc (\w+)\(", services, re.M)), calls)
 
     def test_kafka_has_the_requests_and_versions_of_its_page(self):
         found = re.findall(r'struct api \w+ = \{\s*"(\w+)",\s*\d+,\s*(\d+),\s*(\d+)', sources("net/kafka/**/*.c"))

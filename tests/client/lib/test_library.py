@@ -19,7 +19,7 @@ from wait import until  # noqa: E402
 
 CLOGD, BUILD, SOURCE, *CC = sys.argv[1:]
 PAGE = "docs/reference/libclog.md"
-# A program around a fragment of that page. It ends at the record "end", and fails at "bad".
+# A program around a fragment of that page or of clog.h. It ends at the record "end", and fails at "bad".
 AROUND = r"""
 #include <clog.h>
 #include <errno.h>
@@ -159,7 +159,10 @@ class Installed(unittest.TestCase):
         clog("--log", "jobs", "reader", "delivery", "resize", "attempts=2", "dead_letter=failed")
         said, program = [], os.path.join(self.folder, "fragment")
         environment = {**os.environ, "LD_LIBRARY_PATH": os.path.dirname(self.find("libclog.so.0"))}
-        for fragment in re.findall(r"^```c\n(.*?)^```", text(PAGE), re.M | re.S):
+        fragments = re.findall(r"^```c\n(.*?)^```", text(PAGE), re.M | re.S)
+        for comment in re.findall(r"(?:^ \* {5}.*\n)+", text("client/lib/clog.h"), re.M):
+            fragments.append(re.sub(r"^ \*", "", comment, flags=re.M))
+        for fragment in fragments:
             run(*CC, "-std=c11", "-x", "c", "-", *self.flags, "-o", program, input=AROUND.replace("FRAGMENT", fragment))
             said.append(run(program, address, env=environment))
         self.assertEqual(said, ["customer-7", "", "a\nb\n", "a\nbad\nbad\n"])
