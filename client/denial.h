@@ -9,7 +9,10 @@
  * 3. If the credential has changed, the call ends as if its server were unreachable. Its owner then repeats it, and
  *    resumes its own locks and jobs by their secret numbers, as after a failover. The server authorizes all that anew.
  * 4. The same applies if a follower does not know a replacement token: the leader may already have it, or its key.
- * 5. Any other denial is final. */
+ * 5. Any other denial is final. The call fails with -EACCES, and its message or status/errors names the credential.
+ *
+ * The replacement has only its own rights, and gets only this client's locks and jobs. A lock that the client still
+ * waits for may lose its place in the queue. */
 #ifndef CLOG_CLIENT_DENIAL_H
 #define CLOG_CLIENT_DENIAL_H
 

@@ -1,4 +1,14 @@
-/* access: who asks, and what that user may. */
+/* access: who asks, and what that user may. By the mount's mode, the files need:
+ *
+ *   w         append, lines, buffered, due/, once/
+ *   r         records, stream, follow, next, cluster/, status/; a reader's take, pending, follow, offset and skip, and
+ *             creating or removing a reader
+ *   r and w   a conditional append in records/
+ *   r         to read first, retention and a member's role, which only the owner may write. Only the owner may use acl
+ *
+ * With an access list, the list must allow the request too. `ls` then shows users only `log`, and the logs that they
+ * may produce to, read or observe. status/help needs r and any right on any log. status/errors needs only r, whatever
+ * the list says, and shows each user only their own errors. */
 #include "fs/private.h"
 
 #include "service/gate/gate.h"

@@ -2,7 +2,23 @@
  *
  * A figure that a caller may not see is never given as zero, empty or healthy. If the rest of the answer is of use, the
  * interface gives that and marks the figure; otherwise it gives the denial. gate_withheld decides these bits at a
- * member. A client has them from its server. docs/reference/rights.md has the rule as users see it. */
+ * member. A client has them from its server. docs/reference/rights.md has the rule as users see it. The marks:
+ *
+ *   JSON              an object's array "withheld" names its fields that are null, absent or incomplete. A "count"
+ *                     counts the rows that the caller may see. "dead" is just null
+ *   clog's tables,    the word `withheld` in place of the figure, or `?` for a dead-letter log and its count. A list of
+ *   clog mount,       clog that may lack rows adds a line on stderr, and exits with 0. The file status/metrics of clog
+ *   the dashboard     mount has clog_withheld in place of the samples and totals that it cannot know
+ *   gRPC              these bits, in the field `withheld`
+ *   libclog           -1 for `dead`, and an empty name or `?` for a dead-letter log
+ *
+ * Some answers have no room for a mark. A mount's top folder, clog_list, and Kafka's lists of topics, groups, offsets
+ * and log sizes have only the logs that the caller may see. Kafka denies a request for the offsets of a group, or the
+ * sizes of named topics, if all are withheld. A user who may only produce gets ENOENT for each file in keys/, because
+ * creating a key begins with the same lookup; listing the folder is denied.
+ *
+ * Every client with some right learns the members' roles and states, so clog status and clog mount show the true
+ * health. */
 #ifndef CLOG_SERVICE_WITHHELD_H
 #define CLOG_SERVICE_WITHHELD_H
 

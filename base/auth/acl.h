@@ -1,4 +1,7 @@
-/* acl: an access list, ready to be asked. docs/reference/rights.md has its form. */
+/* acl: an access list, ready to be asked. docs/reference/rights.md has its form.
+ *
+ * Tabs or semicolons may separate the fields instead of commas, as in a spreadsheet's export, and are stored as commas.
+ * Any system's line ends, a byte-order mark, and quotes around a field are accepted too (auth_acl_clean). */
 #ifndef CLOG_BASE_AUTH_ACL_H
 #define CLOG_BASE_AUTH_ACL_H
 

@@ -120,7 +120,8 @@ char *auth_refusal_on(const struct auth_policy *policy, const struct auth_princi
 /* ---- Users' names ----
  *
  * They are looked up outside the loop. Until a user's first answer, auth_authorize returns -EAGAIN where the name would
- * decide. So an interface lets a local user's request or connection wait for it. */
+ * decide. So an interface lets a local user's request or connection wait for it. If the lookup takes more than 10 s, a
+ * mount applies only the rules for the user's number. */
 
 /* Whether any user's name can decide. */
 bool auth_names_matter(const struct auth_policy *policy);

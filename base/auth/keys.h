@@ -1,4 +1,7 @@
-/* keys: the public keys that JSON Web Tokens are checked by. */
+/* keys: the public keys that JSON Web Tokens are checked by.
+ *
+ * A key is skipped if it is damaged, too short or private, or if its id is taken. So is a link into the member's own
+ * mount, which does not exist yet at a start. */
 #ifndef CLOG_BASE_AUTH_KEYS_H
 #define CLOG_BASE_AUTH_KEYS_H
 

@@ -8,7 +8,7 @@
 
 #include "base/auth/web_token.h"
 
-/* The table has room for twice as many tokens as HTTP and gRPC have connections. */
+/* The table has room for 16,384 tokens, twice as many as HTTP and gRPC have connections. */
 #define VERIFIED_SETS 1024U
 #define VERIFIED_WAYS 16U /* tokens in a set; a further one replaces the least recently used */
 

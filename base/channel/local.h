@@ -5,7 +5,14 @@
  * a client uses only a socket that, according to the kernel, belongs to a user whom it trusts.
  *
  * Every container that shares the network can connect to it, too, and may have a root of its own. So the member trusts
- * the caller's user id only if that process sees the member's data folder (reach.h). */
+ * the caller's user id only if that process sees the member's data folder (reach.h). The caller needs no permission
+ * on the folder. So a caller counts as:
+ *
+ * - its user, on the member's machine or in its container, unless systemd hides the data folder from it;
+ * - its user, in a container that mounts the data folder or one above it, and whose processes the member can see;
+ * - nobody, in any other container, on the host of a member's container, or if hidepid or ProtectProc= hides it.
+ *
+ * TCP allows no such check, because the kernel names a connection's user but no process. */
 #ifndef CLOG_BASE_CHANNEL_LOCAL_H
 #define CLOG_BASE_CHANNEL_LOCAL_H
 

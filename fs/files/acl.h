@@ -9,7 +9,7 @@
  *    an ordinary overwrite, and whatever fails in it leaves the old list.
  * 4. If restoring fails, so does that call, and the mount keeps trying until there is a list.
  * 5. A process that has created the file, or has changed its mode while it was open, is copying. If it unlinks the file
- *    before its list is in effect, it is cleaning up, and is refused once. */
+ *    before its list is in effect, it is cleaning up, and is refused once (EPERM). chmod succeeds without effect. */
 #ifndef CLOG_FS_FILES_ACL_H
 #define CLOG_FS_FILES_ACL_H
 

@@ -323,7 +323,8 @@ static int add_to_list(struct draft *draft, const struct write *write)
 }
 
 /* The first write of an access list, or a close that may be the last. Its answer waits for a trim to offset 0, which
- * changes nothing but needs the same rights and the same majority as setting the list. */
+ * changes nothing but needs the same rights and the same majority as setting the list. Through clog mount,
+ * that trim appears in the server's events. */
 struct writing {
 	struct command command;
 	struct draft *draft;

@@ -1,4 +1,13 @@
-/* record: the event for an administrative change. */
+/* record: the event for an administrative change. Its fields:
+ *
+ *   door                 the interface: mount, http, grpc or kafka
+ *   principal, address   the client
+ *   file, text, uid      on a mount: the file, the text written to it, and the user
+ *   command, log, key    the change, its log, and the name of its reader or setting
+ *   lifted               the settings that went back to their defaults
+ *   offset               the requested offset, or a removed reader's last one
+ *
+ * Further fields hold the new settings, but never the content of an access list or a token. */
 #include "service/gate/gate.h"
 
 #include "base/observe/observe.h"

@@ -103,12 +103,12 @@ REMOVE_READER = Row("remove_reader", mount=[("rmdir", FOLDER)], http=["DELETE " 
                     kafka=[(admin.DeleteGroupsRequest[0], ["r"])],
                     clog=["--log LOG reader remove r", "group remove LOG r"])
 
-# These come first, in this order.
+# Features whose first use raises the level, named as in docs/operate/upgrading.md. These come first, in this order.
 RAISING = {
-    "create a reader at level 1": only_first(CREATE, "default"),
-    "set a delivery at level 2": only_first(DELIVER, "early"),
-    "skip a record, or set `retry` or `delay`, at level 3": only_first(SKIP, "early"),
-    "wake records at level 4": only_first(WAKE, "early"),
+    "named readers": only_first(CREATE, "default"),
+    "a `delivery` setting": only_first(DELIVER, "early"),
+    "`skip`": only_first(SKIP, "early"),
+    "`wake`": only_first(WAKE, "early"),
 }
 ROWS = {
     "see a log or topic in listings, with its ends and settings": Row(

@@ -51,6 +51,8 @@ def found_in(path, pattern):
 
 NEEDS = {to: need for table in found_in("docs/reference/rights.md", r"^\| to \| you need.*\n.*\n((?:\|.*\n)+)")
          for to, need in re.findall(r"\| (.*) \| (.*) \|", table)}
+NEEDS |= {feature: found_in("docs/operate/upgrading.md", rf"^\| \d \| .*{feature}.* \| yes, with (`\w+`)")[0]
+          for feature in RAISING}
 
 
 def allows(need, grants):
