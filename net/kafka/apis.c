@@ -1,6 +1,7 @@
 /* The supported requests, and ApiVersions, which lists them. They are those of Kafka 2.8, and the newer ones that
  * pinned clients send without asking. Clients infer features from the oldest versions too, so some are listed that no
- * client uses. kafka-python takes ListOffsets 7 or JoinGroup 9 for a sign that all of Kafka 3 is there. */
+ * client uses. kafka-python takes ListOffsets 7 or JoinGroup 9 for a sign that all of Kafka 3 is there. Produce is
+ * advertised from version 0, because librdkafka does not compress otherwise. */
 #include "net/kafka/groups/coordinator.h"
 
 #include "net/kafka/records/records.h"

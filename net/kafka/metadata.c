@@ -1,5 +1,5 @@
 /* Metadata and DescribeCluster: the brokers, and the topics that a client asks for. The Raft leader leads every
- * partition. */
+ * partition, and is the controller. A broker's id is the low 24 bits of the member's id. */
 #include "net/kafka/private.h"
 
 #include <errno.h>

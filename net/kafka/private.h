@@ -302,7 +302,9 @@ int topic_find(const struct kafka *kafka, const char *topic, int32_t partition, 
 uint32_t topic_partitions(const struct kafka *kafka, const char *topic);
 /* Checks a topic's name and the caller's right on it (gate_check). Returns Kafka's code. */
 int16_t topic_check(struct request *request, unsigned action, const char *topic);
-/* A topic's id, even if it is hidden. All zeros if it does not exist or this member does not know its cluster's id. */
+/* A topic's id, even if it is hidden. All zeros if it does not exist or this member does not know its cluster's id.
+ * It is the same on all members, and changes only if the topic or its partition 0 is created again, or the cluster is
+ * restored or recovered. Metadata and DeleteTopics accept it in place of the name. */
 struct schema_uuid topic_id(const struct kafka *kafka, const char *topic);
 /* The same from the ids of the cluster and of the first partition's log. */
 struct schema_uuid topic_id_from(uint64_t cluster, uint32_t log);

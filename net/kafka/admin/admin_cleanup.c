@@ -11,7 +11,9 @@
  *
  * Tools omit or delete each setting that their files do not declare, which returns it to its default. They do the same
  * to a retention that another interface has set, or that a topic had before the cluster stored configs. So a default
- * shortens only a value that Kafka's protocol has stored, and that the log still has. */
+ * shortens only a value that Kafka's protocol has stored, and that the log still has. A value that keeps less than
+ * the default always gets the default. For the same reason, a change from compact to compact,delete is refused without
+ * min.compaction.lag.ms if another interface has set a history of more than an hour. */
 #include "net/kafka/admin/admin.h"
 
 enum { TIME, EXPIRY_OFF, COMPACT_ON, RETAIN, EXPIRY_ON, COMPACT_OFF, PHASES };

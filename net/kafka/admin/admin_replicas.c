@@ -1,6 +1,9 @@
 /* AlterPartitionReassignments and ListPartitionReassignments. Every voter has every partition, so nothing can be
  * reassigned. But if a broker does not offer them, Terraform deletes and recreates each topic whose replication factor
- * differs from the declared one. */
+ * differs from the declared one.
+ *
+ * A reassignment changes nothing, and succeeds only if it names all voters. Another number of brokers gets
+ * INVALID_REPLICATION_FACTOR, with the factor to declare, and other brokers get INVALID_REPLICA_ASSIGNMENT. */
 #include "net/kafka/admin/admin.h"
 
 #include <stdio.h>

@@ -1,4 +1,4 @@
-/* DescribeLogDirs: the sizes of partitions. Every member has all of them, in one folder. */
+/* DescribeLogDirs: the sizes of partitions' values. Every member has all of them, in one folder. */
 #include "net/kafka/private.h"
 
 #define FOLDER "/clog" /* a placeholder, which hides the real path from clients */

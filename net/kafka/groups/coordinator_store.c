@@ -1,7 +1,11 @@
 /* Keeps the rosters in the cluster equal to the groups in the table. One *save* at a time stores all changes.
  *
  * A group whose roster does not fit continues without one, so that it can drain a full disk. The save is retried
- * later. */
+ * later.
+ *
+ * Without a roster, a group looks empty to `clog group`, and its members must join the next coordinator as new ones.
+ * That happens if the group was too large to store, if the roster was lost to damage or a full disk, if the only voter
+ * crashed while it started, or if a member that is too old to store groups became the leader. */
 #include "net/kafka/groups/coordinator.h"
 
 #include "base/chain/chain.h"
