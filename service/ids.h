@@ -2,7 +2,12 @@
  *
  * Within the *window*, an append with the same log, principal, id and records as an earlier one gets that one's offset,
  * and appends nothing. Records count with their attributes, and an id covers a whole batch. An append that differs in
- * any of these is new: no content is ever dropped. cluster/append/ids.h says how members keep that promise. */
+ * any of these is new: no content is ever dropped. cluster/append/ids.h says how members keep that promise.
+ * Concurrent appends with and without ids can pass each other.
+ *
+ * Ids expire a little after the window. It follows the time for which members have been running, so each restart of
+ * all members can lengthen it by one window, and more ids gather. Above SERVICE_IDS_MAX, a reserve of 388,608 ids lets
+ * other principals go on. */
 #ifndef CLOG_SERVICE_IDS_H
 #define CLOG_SERVICE_IDS_H
 

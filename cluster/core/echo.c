@@ -1,5 +1,8 @@
 /* Whether this is still its leader's term: a majority is asked, and only then is the log's end told as of now. One round
- * for all that was asked before it began. */
+ * for all that was asked before it began.
+ *
+ * With up to three voters, that costs a read at any of them one round trip. Any other follower needs two: to the
+ * leader, and from there to a majority. */
 #include "cluster/state.h"
 
 #include <sys/param.h>

@@ -12,7 +12,11 @@
  * 3. The table always answers a repeated batch. It accepts a new one only within DEDUP_GRACE_MS of the session's
  *    opening or of an election. After that the client must open another session, so a member that has lost its table
  *    soon knows all sessions in use again.
- * 4. A full table forgets the least recently used sessions. */
+ * 4. A full table forgets the least recently used sessions.
+ *
+ * If a member loses its table and becomes the leader in the next three minutes, the appends in flight under evicted
+ * sessions are unknown. Clients open a new session after a minute without an append. So no number of finished commands
+ * ends a quiet writer's session, short of 200,000 within a minute. */
 #ifndef CLOG_CLUSTER_MACHINE_DEDUP_H
 #define CLOG_CLUSTER_MACHINE_DEDUP_H
 

@@ -1,5 +1,13 @@
 /* Due times. A record with the header clog.due goes to no worker before that time. Holders and Kafka's groups ignore
- * the header. A part of queue.h. */
+ * the header. A part of queue.h.
+ *
+ * A record that the retention by age would drop before it is due is refused, unless a queue of its log has `keep`. A
+ * *queue* is a reader with delivery settings, workers or waiting jobs. If the log has no queue, any reader with `keep`
+ * will do. Readers that Kafka's groups have created do not count.
+ *
+ * A date without a zone is UTC. clog append warns on stderr if it reads --due or --header so, and the local time
+ * differs. The mount cannot see its caller's zone, so it notes every such date in status/errors. If its own zone is
+ * not UTC, it also reports the event due_lacks_zone. */
 #ifndef CLOG_SERVICE_READERS_DUE_H
 #define CLOG_SERVICE_READERS_DUE_H
 
