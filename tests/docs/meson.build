@@ -19,6 +19,7 @@ foreach name : [
   's3',
   'start',
   'tracing',
+  'trouble',
   'workers',
 ]
   test('recipes_' + name, python, suite: ['docs', 'system', name in ['operate', 's3'] ? 'slow' : 'long'], depends: clog,
