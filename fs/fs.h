@@ -24,6 +24,20 @@
  * - fallocate fails with EPERM except on a key, and copy_file_range within the mount with EINVAL. After EOPNOTSUPP or
  *   EXDEV, the caller's fallback would append zeros or pieces as records.
  *
+ * These headers apply to all kinds of files:
+ *   node.h                 node ids encode their file, so the mount needs no table of files
+ *   file.h                 all files get the same requests, so each kind has a table of operations, and one place
+ *                          checks rights before it calls them
+ *   core/wait.h            a caller cannot be killed while its request has no answer, and a request can outlast this
+ *                          process. So one wait owns the request, its deadline and its hand-over
+ *   pools.h                users share one process, but none may fill it for the others, and an errno does not say
+ *                          which limit is in the way
+ *   caller/caller.h        requests do not say which close is the last or who was killed, so the mount guesses from
+ *                          /proc (caller/guess.h)
+ *   late.h                 the last close is reported only after it has returned, and nothing may overtake that commit
+ *   mount/keep.h           the next clogd must continue with the open files. It may be another version, so each saved
+ *                          struct has a fixed layout (mount/format.h)
+ *
  * These headers explain the problems of single kinds of files:
  *   alias.h                the kernel allows one write at a time per node, so each lookup of `append` gets a new one
  *   buffered/buffered.h    the kernel's own cache would cut lines and resend pages, so the mount queues them itself

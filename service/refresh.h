@@ -2,7 +2,8 @@
  *
  * An append may be acknowledged at one member before another has heard of it. So an interface refreshes before it says
  * that a record does not exist, and before it shows where a log ends. Records that are here never change, and need no
- * refresh.
+ * refresh. But a restarted member does not know which of its last records are committed, so reads of those wait for a
+ * leader. A lock's grant carries the log's end, so its holder need not ask again.
  *
  * A refresh waits for a *round*: the implementation asks the leader how far the logs reach, and catches up to there.
  * One round is under way at a time. Refreshes that come meanwhile share the next one, since an earlier round may miss a

@@ -24,7 +24,7 @@ struct channels;
 #define CHANNEL_CHUNK_SIZE (64u << 10)   /* bytes that wait in the kernel's way at once */
 #define CHANNEL_BUSY_SIZE (256u << 10)   /* with that many bytes waiting it is busy */
 #define CHANNEL_THROTTLED_SIZE (4u << 10) /* the same after channel_throttle */
-#define CHANNEL_UNSENT_SIZE (128u << 10) /* bytes that the kernel keeps and has not sent */
+#define CHANNEL_UNSENT_SIZE (128u << 10) /* unsent bytes in the kernel, so that heartbeats do not wait behind more */
 #define CHANNEL_BULK_SIZE (64U << 10)    /* a paced channel that has lately written so much is in the background */
 #define CHANNEL_FIT_MS 10u               /* after channel_fit: as many as it sends in this time, if those are more */
 #define CHANNEL_FIT_SIZE_MAX (4u << 20) /* but at most these */

@@ -7,6 +7,13 @@
  *
  * A stuck runner counts against the limits below until it ends, so one owner cannot hold up the others.
  *
+ *   errand                                  may wait for                   after its deadline
+ *   a caller's cmdline, stat, fd, fdinfo    that process's locks           clogd guesses safely (fs/caller/inquiry.h)
+ *   a user's name                           a directory server             only rules with the user's number apply
+ *   a local client's mountinfo              the lock of all mounts         the client counts as nobody
+ *   certificates, keys and token files      any filesystem                 the old ones stay
+ *   a host's address                        /etc/hosts, /etc/resolv.conf   the attempt to connect is repeated
+ *
  * There is one set of runners in a process. All calls are made on the thread of the loop that errand_open got. */
 #ifndef CLOG_BASE_ERRAND_ERRAND_H
 #define CLOG_BASE_ERRAND_ERRAND_H

@@ -4,7 +4,8 @@
  * 1. The member that gets an append computes its digest (receipts.h). A forwarded batch has these after its frame.
  * 2. The leader adds a record with the receipts of the new parts to the frame that has their records. So no log has the
  *    one without the other. That record belongs to a hidden log, which is otherwise an ordinary one: replication,
- *    repair and retention treat it like any other, and so do older versions.
+ *    repair and retention treat it like any other, and so do older versions. Users' trims, compaction and copies
+ *    never touch it.
  * 3. The leader looks each part up in its table before it checks any limit. The table includes the receipts of the
  *    frame that is being gathered. A repeat gets a void run, and its answer once all that it depends on is applied.
  * 4. Each term begins with an empty table, which the leader fills from the hidden log. Only appends with ids wait for

@@ -10,7 +10,10 @@
  *   LOCAL ----> PROPOSED ----> DECIDED <----------------------------------------+
  *
  * Every state can lead to ANSWERED: by a result whose entry is applied, by the deadline, or by the member's failure. At
- * its deadline a command is refused if it is UNSENT, LOCAL or read-only. Otherwise its outcome is unknown. */
+ * its deadline a command is refused if it is UNSENT, LOCAL or read-only. Otherwise its outcome is unknown.
+ *
+ * Since a command is repeated, a receiver that cannot carry it out yet ignores it. A transfer and a break of locks are
+ * sent only once, so the receiver refuses them with EAGAIN instead. */
 #ifndef CLOG_CLUSTER_CORE_REQUEST_H
 #define CLOG_CLUSTER_CORE_REQUEST_H
 

@@ -12,7 +12,11 @@
  *   table.c     a sorted table of keys, for estimates and indexes (table.h)
  *
  * A long pass pauses because a small log at its cap must not wait for a large one. A pass compares whole keys before it
- * drops a record, so no hash collision can lose a value. */
+ * drops a record, so no hash collision can lose a value.
+ *
+ * Only the leader compacts, and its entries are replicated: independent members could disagree on tombstones, and
+ * revive keys. A read by key fails without a leader, unless the caller accepts a stale value, because an old record is
+ * still true, but an old value is wrong. */
 #ifndef CLOG_CLUSTER_KEYS_KEYS_H
 #define CLOG_CLUSTER_KEYS_KEYS_H
 

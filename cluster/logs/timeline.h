@@ -1,5 +1,6 @@
 /* timeline: keeps the service's index of producers' times (service/times.h) in step with the log, and turns it into the
- * bytes of the file "times" (docs/internals/formats.md). */
+ * bytes of the file "times" (docs/internals/formats.md). A member with --kafka replaces that file from time to time.
+ * If the file is damaged, searches read the records again. */
 #ifndef CLOG_CLUSTER_LOGS_TIMELINE_H
 #define CLOG_CLUSTER_LOGS_TIMELINE_H
 

@@ -3,7 +3,10 @@
  *
  * A reader's agenda is a hidden row, like a companion (kept.h), so the archive, repair and the scrub treat it like any
  * log. The machine never reads its records. The leader creates, trims and removes it, and replicates its counters, all
- * through CONTROL_AGENDAS. */
+ * through CONTROL_AGENDAS.
+ *
+ * A row with an unused id creates the reader's agenda. Such a row is alone in its entry, and its `woken`, offset and
+ * position are 0. A row with the id 0 removes an empty agenda. Any other row trims the agenda and sets its figures. */
 #ifndef CLOG_CLUSTER_MACHINE_AGENDAS_H
 #define CLOG_CLUSTER_MACHINE_AGENDAS_H
 

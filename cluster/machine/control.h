@@ -1,5 +1,9 @@
 /* Control commands: entries of type LOG_CONTROL that change the machine. controls.def has a row for each, and
- * docs/internals/formats.md the bytes. */
+ * docs/internals/formats.md the bytes.
+ *
+ * A control above level 1 has a frame of version 2 or later, although it has no runs. That only serves to make an older
+ * member refuse the frame: it reports a newer format, and not damage. For the same reason, a restore at level 4 or 5
+ * appends a CONTROL_RETAIN_LOG that changes nothing. */
 #ifndef CLOG_CLUSTER_MACHINE_CONTROL_H
 #define CLOG_CLUSTER_MACHINE_CONTROL_H
 

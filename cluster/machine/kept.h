@@ -1,8 +1,8 @@
 /* The current values that a compacted log keeps from below its first offset.
  *
- * Offsets have no gaps, so these records live in a hidden *companion*: an ordinary row of the catalog, which the
- * archive, repair and the scrub treat like any log. Each of its records is a *copy*: the original's value and
- * attributes, and after the attributes its origin.
+ * Offsets have no gaps, since a hole means damage. So these records live in a hidden *companion*: an ordinary row of
+ * the catalog, which the archive, repair and the scrub treat like any log. Each of its records is a *copy*: the
+ * original's value and attributes, and after the attributes its origin.
  *
  * A pass of compaction (keys/pass.h) treats the companion as a queue. It appends the surviving copies to the end, trims
  * the ones that it has read from the beginning, and then goes on with the log itself:

@@ -1,7 +1,8 @@
 /* The machine: what the entries of the log make of a cluster's state. It is a pure function of the log's prefix: the
  * same entries give the same machine on every member, byte for byte. It stands at the log's end, not at what is
  * committed: a leader must find a record that was sent twice in what is not committed yet. Where the log is cut, the
- * machine is made again from the newest footer (log_state) and the entries after it. */
+ * machine is made again from the newest footer (log_state) and the entries after it. Each segment's index has such a
+ * footer, so a start or a truncation replays one segment. */
 #ifndef CLOG_CLUSTER_MACHINE_MACHINE_H
 #define CLOG_CLUSTER_MACHINE_MACHINE_H
 
@@ -105,8 +106,9 @@ const struct machine_result *machine_previous(const struct machine *machine, uin
 
 /* ---- For machine_code.c ---- */
 
-/* Adds an empty session, whose id is above all others; another one ends when there are too many. -ENOMEM (nothing has
- * changed). */
+/* Adds an empty session, whose id is above all others; another one ends when there are too many. That is the least
+ * recently used one with a key, or on a tie the one with the lower id. If more than MACHINE_OWN_SESSIONS_MAX have no
+ * key, one of those ends instead. -ENOMEM (nothing has changed). */
 int machine_open_session(struct machine *machine, uint64_t id, uint64_t key);
 /* Whether so many numbers from the first on are some, and the one after them is a number, too. */
 bool machine_span_ok(uint64_t first, uint32_t count);

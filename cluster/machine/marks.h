@@ -7,7 +7,11 @@
  *
  * The ranges are run lengths (ranges.h), and the failed marks an array. Below SERVICE_AGENDA_LEVEL both kinds count
  * towards SERVICE_MARKS_MAX and MARKS_SHARED_MAX. From that level on only failed marks do, and ranges count towards
- * SERVICE_RANGES_SIZE_MAX. */
+ * SERVICE_RANGES_SIZE_MAX. A row of CONTROL_MARKS or CONTROL_OUTCOMES, a skip or a dead letter that would exceed a
+ * limit leaves the reader as it is. An acknowledgement at the place always counts.
+ *
+ * CONTROL_MOVE_READER drops a reader's marks and its agenda, and so does a CONTROL_COMMITS that moves it back. A trim
+ * past a reader's place advances the place if the reader has marks, or if its workers have a grant. */
 #ifndef CLOG_CLUSTER_MACHINE_MARKS_H
 #define CLOG_CLUSTER_MACHINE_MARKS_H
 

@@ -2,7 +2,10 @@
  *
  * If a member that joins or catches up needs such an entry, the leader gives up after MEND_TRIES requests (8 s), logs
  * mend_abandoned, and sends all readable records instead. A damaged member stands for election only after it has asked
- * the others for a good copy MEND_VAIN times. */
+ * the others for a good copy MEND_VAIN times.
+ *
+ * Another member's frames are used only if they fit the chain of checksums. A checkpoint (log/scrub.h) lets a member
+ * start despite unreadable entries, and a leader that cannot send an entry moves its base past it. */
 #ifndef CLOG_CLUSTER_PEERS_MEND_H
 #define CLOG_CLUSTER_PEERS_MEND_H
 

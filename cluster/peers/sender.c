@@ -1,5 +1,10 @@
 /* Who is heard on what. That the other side is a member of this cluster, its certificate has said (greet.c); whether it is
- * in the configuration that is in force here, is looked at with each message. */
+ * in the configuration that is in force here, is looked at with each message.
+ *
+ * Anybody with a member's certificate may send a VOTE, APPEND or INSTALL, because the receiver may not yet have the
+ * entry that made the sender a member. Raft judges these by their term. A LEADER counts only if the configuration in it
+ * lists its sender, and a JOIN only for the member in the Hello. A leader whose configuration is committed answers
+ * senders that are not members with REMOVED. */
 #include "cluster/state.h"
 
 enum sender {

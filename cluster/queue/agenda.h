@@ -1,6 +1,9 @@
 /* A reader's *agenda* is a hidden log of *slips*: records that say how long a job waits (service/readers/slip.h).
  * Each failure, wake or due time appends one.
  *
+ * A waiting job stays where it is in its log, so offsets, `lag`, `keep` and `skip` need no special case. Times and
+ * reasons are not in the state machine, because every segment's index repeats that state.
+ *
  * Every open record that has failed, was put off or was handed back is a *job* in the queue's timetable. The leader
  * builds that from the agenda and the failed marks, and adds the records with due times as it reads ahead. Without room
  * for a slip, or below SERVICE_AGENDA_LEVEL, a failure is a failed mark, and its job gets a slip later.

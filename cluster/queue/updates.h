@@ -1,5 +1,8 @@
 /* The rows of MESSAGE_TAKES and MESSAGE_TAKES_RESULT (session/session.h): one *update* for each take that has changed.
- * docs/internals/protocol.md has the bytes. */
+ * docs/internals/protocol.md has the bytes.
+ *
+ * The grant is 0 until a leader has answered a take, which distinguishes a worker's new request from a take that is
+ * only described again. UPDATE_STAYS never displaces another take with the same token. */
 #ifndef CLOG_CLUSTER_QUEUE_UPDATES_H
 #define CLOG_CLUSTER_QUEUE_UPDATES_H
 

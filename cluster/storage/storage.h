@@ -15,6 +15,7 @@
  * need a snapshot. Records from a compressed block are always compressed again, so no merge or refill makes them grow.
  * Each block holds records of one log, and is verified before its segment is deleted. The work runs at a low priority
  * (cluster/gently.h). A member with a full disk, or more than RECLAIM_WAIT_SEGMENTS, does not wait for the others.
+ * Appends, frames and Raft know nothing of compression.
  *
  * Damaged records, here or at the leader, delay neither step for long. The archive then has a hole, which reads as
  * EIO, and the member keeps asking all others for these records until they are trimmed. But records that its own disk

@@ -1,5 +1,21 @@
 /* Connections that came. Who is there has to say so, and be a member of this cluster by its certificate, or one that would
- * be; until then it gets no more than a few hundred bytes and seconds. */
+ * be; until then it gets no more than a few hundred bytes and seconds.
+ *
+ * The accepting member makes these checks in order, and refuses the connection at the first that fails:
+ * 1. The Hello can be read (else there is no Welcome), and has version 1.
+ * 2. `member` is not the accepting member itself.
+ * 3. The certificate is a member's, of this cluster, for `name`.
+ * 4. `cluster_name` is the same.
+ * 5. `cluster` is the same, or 0 on one side. In a recovered cluster `level` is at least 1, and a member that is still
+ *    receiving the log may have the id from before the recovery. In a cluster at level 2 or higher, `level` is at least
+ *    the cluster's level.
+ * 6. `wanted` is this member or 0.
+ * 7. No other member has this id under another name.
+ * 8. No process with another `run` has sent a message as this member within TRANSPORT_TWIN_MS. A process that runs on a
+ *    copy of the data folder gives way to one that does not.
+ *
+ * An unknown member with a valid certificate passes, since it may want to join. The dialling member checks the Welcome
+ * likewise (link.c). A new connection of a member replaces its earlier one of the same kind. */
 #include "cluster/transport/transport_state.h"
 
 #include "base/observe/observe.h"

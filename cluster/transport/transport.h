@@ -19,11 +19,11 @@ struct transport;
 #define TRANSPORT_GUESTS_MAX 256u      /* connections that came; past it the oldest that has not said who it is goes */
 #define TRANSPORT_STRANGERS_MAX 16u    /* of these from one address that have not said who they are; past it refused */
 #define TRANSPORT_TWIN_MS 2000u        /* a process that was heard so lately keeps another one of the same member out */
-#define TRANSPORT_GREET_MS 5000u       /* until which a connection has to say who it is */
-#define TRANSPORT_CONNECT_MS 1000u     /* until which an address has to answer */
+#define TRANSPORT_GREET_MS 5000u       /* the time for the handshake and the greeting */
+#define TRANSPORT_CONNECT_MS 1000u     /* the time for connecting to an address, with TLS */
 #define TRANSPORT_SILENCE_MS 3000u     /* without an acknowledgement of sent bytes the other side is gone */
-#define TRANSPORT_BACKOFF_MIN_MS 50u   /* before a member is dialled again, a random part more or less, */
-#define TRANSPORT_BACKOFF_MAX_MS 1000u /* doubled with each failure up to this */
+#define TRANSPORT_BACKOFF_MIN_MS 50u   /* the first delay before dialling again, times a random 0.5 to 1.5 */
+#define TRANSPORT_BACKOFF_MAX_MS 1000u /* the delay doubles with each failure, up to this */
 #define TRANSPORT_IDLE_MS 60000u       /* a link that nothing was sent on for that long is closed */
 #define TRANSPORT_SEED_IDLE_MS 5000u   /* the same of one to an address that was asked to join at */
 #define TRANSPORT_EARLY_SIZE_MAX (64u << 10)   /* bytes that wait until a link is open */

@@ -4,7 +4,10 @@
  * Compaction drops a record because of a later one, which may lie beyond the end at which the run meant to stop. So
  * after reading kept records, the run lists the ends of all logs again (copy.outdated). If compaction then overtakes
  * the run, it appends the further kept records to the companion, like a consumer. It never appends to the companion of
- * an earlier run, because the tombstones for those values may have expired since. */
+ * an earlier run, because the tombstones for those values may have expired since.
+ *
+ * A folder's packs store the copies under a new id whenever the kept records are replaced, so the old ones stay valid
+ * until the state is written. */
 #include "cmd/backup/backup_copy.h"
 
 #include "base/error/error.h"

@@ -8,7 +8,8 @@
  *
  * A pack never changes, and holds only records that are final, so two packs may have the same record: the copy in the
  * pack with the higher number is the live one. A pack is deleted when it has no live records. No step depends on
- * another, and a crash between two loses nothing. */
+ * another, and a crash between two loses nothing. A pack without a valid head and directory is ignored, and left on
+ * the disk. */
 #ifndef CLOG_LOG_ARCHIVE_ARCHIVE_H
 #define CLOG_LOG_ARCHIVE_ARCHIVE_H
 

@@ -4,7 +4,8 @@
  * May use: segment/runs.c, segment/segment.c and segment/window.c, to fetch a stored record's attributes.
  *
  * The bytes of a frame (docs/internals/formats.md): a header of FRAME_HEADER_SIZE, session rows, the items, each with its size and
- * checksum before it, from version 2 on runs, in version 3 attributes (notes.h), and zeros up to a multiple of FRAME_ALIGN. */
+ * checksum before it, from version 2 on runs, in version 3 attributes (notes.h), and zeros up to a multiple of FRAME_ALIGN.
+ * An item's checksum includes its offset, so that one record cannot be mistaken for another. */
 #ifndef CLOG_LOG_FRAME_FRAME_H
 #define CLOG_LOG_FRAME_FRAME_H
 

@@ -1,6 +1,8 @@
 /* The attributes in a frame (docs/internals/formats.md): a table, then a *note* for each record, which is the size of
  * its attributes and their bytes. The table has the end and the checksum of each group of NOTES_GROUP notes, so a read
- * finds and checks a record's attributes without looking at other groups. */
+ * finds and checks a record's attributes without looking at other groups. Damage to a note affects its whole group.
+ *
+ * A time in milliseconds adds 8.5 bytes to a record, and a record without attributes takes 1.5 more in such a frame. */
 #ifndef CLOG_LOG_FRAME_NOTES_H
 #define CLOG_LOG_FRAME_NOTES_H
 

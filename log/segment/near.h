@@ -14,7 +14,9 @@
  * The exception is when the frames end at a *stop marker*. While the head has the flag, each round writes this marker
  * after its last frame, and the next round's first frame overwrites them. So where the valid frames end at a stop
  * marker, no later frame has been synced, and the damage has taken only the cell. Zeros there would prove nothing,
- * since damage can leave them too. */
+ * since damage can leave them too.
+ *
+ * A start takes the later of the two marks. Some members of level 5 write no stop markers, and ignore them. */
 #ifndef CLOG_LOG_SEGMENT_NEAR_H
 #define CLOG_LOG_SEGMENT_NEAR_H
 

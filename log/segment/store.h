@@ -9,6 +9,12 @@
  * crash, and the member would forget entries that it has acknowledged. A mark in the head shows exactly what is
  * missing, so another member can repair it.
  *
+ * The mark is written with the next frames under the same sync, and once more when the log falls idle, so it lags by
+ * one round. A start wipes a torn tail. Anything invalid below the mark, or in an earlier store, is damage: it is never
+ * cut off, and later records keep their offsets. See recover.h and settle.h for a start, and log.h for repairs.
+ * In writing/, truncate.c, trim.c and install.h each order their steps so that a crash at any point leaves a log that
+ * opens.
+ *
  * A store gets its space before a frame is written to it, so on a full disk the append is refused and no write fails.
  * For small rounds the log writes zeros ahead, so that a sync changes no metadata. From LOG_LARGE_ROUND_SIZE on it
  * calls posix_fallocate, because zeros would double the bytes written. A trimmed store is reused as it is. On a

@@ -1,6 +1,8 @@
 /* The saved states of the log's user: in the footers of indexes, in spare copies, and in the checkpoint.
  *
- * Copies and the checkpoint are indexes without rows. A copy is named after its entry. */
+ * Copies and the checkpoint are indexes without rows. A copy is named after its entry, and is used only for exactly
+ * that end of the log. The checkpoint belongs to a committed entry, and is used only if the log's chain of headers
+ * passes through its end. The state machine continues from it if it cannot read an earlier frame. */
 #include "log/pages.h"
 #include "log/reading/read.h"
 #include "log/repair/scrub_job.h"
