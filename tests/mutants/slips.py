@@ -44,7 +44,7 @@ SLIPS = {
         "tests/net/kafka/kafka_group_moves_test", "member->waiter == NULL || gathers"),
     "kafka_request_stays_counted": Slip(
         "net/kafka/request.c", "count(request, 0);", "",
-        "cmd/clogd", "connection->request_size ==", ("kafka/kafka_wire.py", "it_waits_for_enough_records")),
+        "cmd/clogd", "connection->request_size ==", ("kafka/kafka_wire.py", "ends_with_the_topic_and_with_the_member")),
     "kafka_request_overtakes_a_waiting_one": Slip(
         "net/kafka/request.c", "last->proceeded && last->api->key == schema_load(request->bytes, 2)", "true",
         "cmd/clogd", "request == request->connection->last", ("kafka/kafka_wire.py", "behind_a_waiting_fetch")),

@@ -270,6 +270,7 @@ longest = ['kill_under_load', 'full_disk', 'compaction_disks', 'mount_locks', 'k
   'hostile_peers'] # they begin early
 # These begin first, since later they would have to wait for all that run.
 alone = ['trips', # each step waits until all its processes sleep, which takes long beside other tests
+  'fleet', # its 2,000 writers have the lowest priority, and would time out while other tests take the processors
   'memory_full'] # a member must serve 7,000 connections within the deadline of an append
 # Keys, locks and jobs. clogd is the unit's user in these (lib/caller_setting.py), and root in the others.
 callers = ['callers', 'mount_warnings', 'replacing', 'shell_habits', 'unseen_callers',
