@@ -1,4 +1,7 @@
-"""A member that comes back far behind: how long it takes, what it does to those who append, and what memory it takes."""
+"""A member that comes back far behind: how long it takes, what it does to those who append, and what memory it takes.
+
+On a virtual machine's disk the host's pauses decide the p99, so put TMPDIR on tmpfs there.
+"""
 
 import statistics
 import tempfile

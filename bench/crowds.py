@@ -1,4 +1,8 @@
-"""Crowds of TLS clients that arrive together (crowd.c): how many log in, and whether they cause elections."""
+"""Crowds of TLS clients that arrive together (crowd.c): how many log in, and whether they cause elections.
+
+Each client lists the logs. Its try fails if the member refuses it, closes the connection, or has not answered within
+30 s. Each step of the Raft term counts as an election.
+"""
 
 import contextlib
 import functools

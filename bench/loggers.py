@@ -1,4 +1,7 @@
-"""Programs that log to `buffered`, beside the same programs on `lines` and on a local file."""
+"""Programs that log to `buffered`, beside the same programs on `lines` and on a local file.
+
+nginx and ab fill two cores, so on such a machine the work of all three members is taken from them.
+"""
 
 import functools
 import logging

@@ -1,4 +1,8 @@
-"""One writer at a follower while another load keeps the leader busy, beside the same writer alone."""
+"""One writer at a follower while another load keeps the leader busy, beside the same writer alone.
+
+A row also prints the load's own rate, with and without the writer. Starving the load would help the writer, so a goal
+counts as missed if the load keeps only a quarter of its rate.
+"""
 
 import concurrent.futures
 import functools

@@ -1,4 +1,7 @@
-"""What compaction costs for each appended record, with few keys and with many."""
+"""What compaction costs for each appended record, with few keys and with many.
+
+The leader's reads grow with the keys, because a pass scans the history once for each set of keys that fits in memory.
+"""
 
 import re
 import tempfile

@@ -2,6 +2,7 @@
 
 Each queue has a cluster of its own, and all get the same number of records. Every second record waits, until there
 are enough of them, and workers finish all others. So no two waiting jobs are adjacent, which takes the most marks.
+A job that waits for a retry has failed once, with a reason of 55 bytes. A due time is one to two days ahead, at random.
 """
 
 import base64

@@ -1,7 +1,8 @@
 /* Pages that the disk cannot read: bad sectors, and any changed bit on a filesystem with checksums.
  *
  * All reads of the log's files go through these functions. An unreadable page reads as zeros, so the checksums find it
- * like any other damage, and the pages around it are not affected.
+ * like any other damage, and the pages around it are not affected. Mapping the files would read 1.6 to 1.9 times as
+ * fast, but an unreadable page would then raise a signal, and an uncached one would block the loop.
  *
  * The page may become readable again, so damage found in those zeros does not prove a loss. Code that would delete or
  * replace something because of damage compares pages_missed() before and after its reads.

@@ -9,7 +9,10 @@
  *   place.c      the runs of a batch, and their offsets
  *   produce.c    the batches of idempotent producers
  *   ids.h        appends with ids
- *   spans.c      tracing (spans.h) */
+ *   spans.c      tracing (spans.h)
+ *
+ * A round begins as soon as the writer is free: waiting for a larger one costs 64 writers a fifth of their rate or
+ * more. Sending a round to the members before answering the last one's clients gains nothing. */
 #ifndef CLOG_CLUSTER_APPEND_APPENDS_H
 #define CLOG_CLUSTER_APPEND_APPENDS_H
 

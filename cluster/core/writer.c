@@ -1,3 +1,8 @@
+/* Gives the log's writes and syncs to the host's writer thread, one job at a time.
+ *
+ * Writing on the loop would make one writer on tmpfs a third to a half faster, but a hung disk would then stop
+ * heartbeats and reads. A linked write and sync by io_uring is no faster than the thread. Starting the write-back
+ * early, or writing a large frame while it still arrives, gains at most 4 %. */
 #include "cluster/state.h"
 
 #include "base/observe/observe.h"

@@ -4,7 +4,10 @@
  * machine or with a slow disk is always. So its appends only set the entry up to which the log is wanted. Sent entries
  * are not repeated, since the connection delivers them in order. The member reports what it has on disk, and at most a
  * window is sent beyond that. Meanwhile, empty appends with the stream's position serve as heartbeats. A member that
- * lacks an entry rejects them, and the stream restarts where it says. */
+ * lacks an entry rejects them, and the stream restarts where it says.
+ *
+ * All members get an entry at once. Sending to the third one late would spare a shared disk a third of its syncs, but
+ * on separate disks every append would wait for the slower of two fixed members. */
 #include "cluster/state.h"
 
 #include <errno.h>

@@ -2,7 +2,7 @@
  *
  * The kernel does not read ahead in a file with direct_io. So when a large read continues another, the next piece is
  * fetched and checked right after the answer, while the caller wakes up and works on it. On a `clog mount`, all but the
- * largest reads go through stream_cache.h instead.
+ * largest reads go through stream_cache.h instead. Reading further ahead does not help, even in a compressed log.
  *
  * Its next request is then always at hand, so reads run in the loop's background (base/turn/turn.h).
  *
