@@ -120,8 +120,8 @@ int log_cell_load(struct log_disk *disk, const char *path, struct log_cell *cell
 int log_cell_peek(struct log_disk *disk, const char *path, struct log_cell *cell, void *value, size_t size,
                   struct clog_error *err);
 /* Stores the value durably in the cell file at `path`, which lies in `folder`. A new cell (generation 0) is created
- * under a temporary name and renamed; otherwise the older slot is written and synced. A failure is final: nothing may
- * rely on either the old or the new value. */
+ * under a temporary name and renamed; otherwise both slots are written and synced, the older one first. A failure is
+ * final: nothing may rely on either the old or the new value. */
 int log_cell_save(struct log_disk *disk, const char *folder, const char *path, struct log_cell *cell, const void *value,
                   size_t size, struct clog_error *err);
 
