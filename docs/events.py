@@ -91,18 +91,17 @@ def page(text: str) -> str:
 
 
 def fill_tables(text: str, tables: dict[str, list[str]]) -> str:
-    """The text with the first table under each of these headings made anew."""
+    """The text with the first table under each of these headings made anew. Other tables stay."""
     lines: list[str] = []
     fresh: list[str] = []
-    for line in text.splitlines():
-        if line.startswith("|") and fresh:
-            lines += fresh
+    for is_table, block in itertools.groupby(text.splitlines(), lambda line: line.startswith("|")):
+        if is_table:
+            lines += fresh or block
             fresh = []
-        elif line.startswith("|") and lines[-1].startswith("|"):
-            continue
         else:
-            lines.append(line)
-            fresh = tables.pop(line, fresh)
+            for line in block:
+                lines.append(line)
+                fresh = tables.pop(line, fresh)
     assert not tables and not fresh, "the page has not all of its headings and tables"
     return "\n".join(lines) + "\n"
 
