@@ -5,7 +5,10 @@
  * session, under which what it sends again after a connection broke or a leader died is appended once. A record that it
  * has appended, or read, it can read from then on, whichever member it asks.
  *
- * Everything happens on the loop's thread. */
+ * Everything happens on the loop's thread.
+ *
+ * Commands are repeated until a member answers, except for a transfer of leadership. With TLS, a server must present
+ * a member's certificate from the client's CA and cluster. */
 #ifndef CLOG_CLIENT_CLIENT_H
 #define CLOG_CLIENT_CLIENT_H
 

@@ -1,4 +1,7 @@
-/* credentials: the TLS and token files with which a client authenticates. */
+/* credentials: the TLS and token files with which a client authenticates.
+ *
+ * The token is the first line of a file with mode 600, or of one on a read-only tmpfs. Changed files are loaded
+ * within about a second, and invalid ones are ignored. */
 #ifndef CLOG_CLIENT_CREDENTIALS_H
 #define CLOG_CLIENT_CREDENTIALS_H
 

@@ -462,6 +462,12 @@ def option_rows(forms: list[Form], options: list[Option]) -> Iterable[list[str]]
         yield [", ".join(f"`{' '.join([*prefix, usage])}`" for usage in option.usages()), option.description]
 
 
+def is_daemons(command: Command, option: Option) -> bool:
+    """Whether clog mount shares the option with clogd, whose page describes it. Their --check differs."""
+    names = {f"--{args[1]}" for _, args in rows(read(DAEMON_TABLE))} - {"--check"}
+    return command.name == "mount" and option.spellings[-1] in names
+
+
 def reference(table: Table, text: str) -> str:
     """Replaces the block below each comment `<!-- docs/commands.py KIND: BEGINNING, ... -->`.
 
@@ -472,7 +478,7 @@ def reference(table: Table, text: str) -> str:
     forms_left = [form for command in table.commands for form in command.forms]
     # The page's section on JSON covers the options that only refer to it.
     options_left = list(dict.fromkeys(option for command in table.commands for option in command.options
-                                      if "[JSON](#json)" not in option.description))
+                                      if "[JSON](#json)" not in option.description and not is_daemons(command, option)))
     homes = {form: max(["", *(words for words in beginnings if f"{form.words} ".startswith(f"{words} "))], key=len)
              for form in forms_left}
 

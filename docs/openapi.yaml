@@ -166,7 +166,7 @@ paths:
   /v1/history:
     get:
       summary: The samples behind the dashboard's graphs.
-      description: This member's statistics for the last five minutes, sampled every 2 seconds, oldest first. They start again when the member restarts.
+      description: This member's statistics for the last five minutes, sampled every 2 seconds, oldest first. They start again when the member restarts. The dashboard's graphs show the cluster's throughput, and this member's append latency and disk syncs. Throughput has a gap while the member has no leader or is catching up.
       parameters:
         - {name: log, in: query, description: Counts only this log's records., schema: {type: string}}
         - {name: topic, in: query, description: Counts only this topic's records., schema: {type: string}}
@@ -305,7 +305,7 @@ paths:
   /v1/topics/{topic}/whole_parts:
     parameters: [{$ref: "#/components/parameters/Topic"}]
     put:
-      summary: Sets whole_parts in each partition.
+      summary: Sets this flag in each partition.
       requestBody: {required: true, content: {application/json: {schema: {type: boolean}}}}
       responses:
         "200": {description: The change has been applied to all partitions., content: {application/json: {schema: {$ref: "#/components/schemas/Changed"}}}}
@@ -313,7 +313,7 @@ paths:
   /v1/topics/{topic}/compact:
     parameters: [{$ref: "#/components/parameters/Topic"}]
     put:
-      summary: Sets compact in each partition.
+      summary: Sets this flag in each partition.
       requestBody: {required: true, content: {application/json: {schema: {type: boolean}}}}
       responses:
         "200": {description: The change has been applied to all partitions., content: {application/json: {schema: {$ref: "#/components/schemas/Changed"}}}}
@@ -321,7 +321,7 @@ paths:
   /v1/topics/{topic}/expire_keys:
     parameters: [{$ref: "#/components/parameters/Topic"}]
     put:
-      summary: Sets expire_keys in each partition.
+      summary: Sets this flag in each partition.
       requestBody: {required: true, content: {application/json: {schema: {type: boolean}}}}
       responses:
         "200": {description: The change has been applied to all partitions., content: {application/json: {schema: {$ref: "#/components/schemas/Changed"}}}}
@@ -329,7 +329,7 @@ paths:
   /v1/topics/{topic}/append_time:
     parameters: [{$ref: "#/components/parameters/Topic"}]
     put:
-      summary: Sets append_time in each partition.
+      summary: Sets this flag in each partition.
       requestBody: {required: true, content: {application/json: {schema: {type: boolean}}}}
       responses:
         "200": {description: The change has been applied to all partitions., content: {application/json: {schema: {$ref: "#/components/schemas/Changed"}}}}

@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """Makes the tables of requests in docs/reference/http.md from net/http/routes.def and openapi.yaml's summaries."""
 
+import itertools
 import os
 import re
 from typing import Any, NamedTuple
@@ -56,17 +57,20 @@ def query(method: str, path: str) -> list[dict[str, Any]]:
 
 
 def request_table(scopes: list[str]) -> list[str]:
-    """A path's methods share a line and the first one's summary, unless one is a POST or requires a parameter."""
+    """A path's methods share a line and the first one's summary, unless one is a POST or requires a parameter.
+
+    Adjacent lines with the same summary become one."""
     prefix = PREFIXES[scopes[0]]
     lines: dict[tuple[str, str, bool], list[str]] = {}
     for (method, path), rows in served().items():
         if rows[0].scope in scopes and path.startswith(prefix):
             required = "".join(f"?{one['name']}=" for one in query(method, path) if one.get("required"))
             lines.setdefault((path, required, method == "post"), []).append(method)
-    return table("request | summary",
-                 [[f"`{', '.join(methods).upper()} {path.removeprefix(prefix) or prefix}{required}`",
-                   DESCRIPTION["paths"][path][methods[0]]["summary"]]
-                  for (path, required, _), methods in lines.items()])
+    requests = [(f"`{', '.join(methods).upper()} {path.removeprefix(prefix) or prefix}{required}`",
+                 DESCRIPTION["paths"][path][methods[0]]["summary"])
+                for (path, required, _), methods in lines.items()]
+    return table("request | summary", [[", ".join(request for request, _ in alike), summary]
+                                       for summary, alike in itertools.groupby(requests, lambda line: line[1])])
 
 
 def page(text: str) -> str:

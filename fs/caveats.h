@@ -6,9 +6,14 @@
  * timeout(1). The page leaves out these smaller differences:
  *
  *     untraced   A process that has removed `acl` finds no such file for up to 10 s, where others find an empty one.
+ *                Setting a key's time just after writing it can fail with EPERM, unless the caller owns the mount or it
+ *                has --inotify no.
  *     foreign    stat(2) finds a key that is still being created.
  *                cp can refuse a key that changes while another program has it open.
  *                vim's swap files become keys.
+ *                mv and install onto `retention` or `delivery` fail with EPERM. Lines from tee or through `exec 3>`
+ *                apply one by one there.
+ *                lsof waits at a worker's open `take` until there is a job.
  *                Opening a key asks the leader twice, and `ls -l` asks it for each key.
  *                bash's `read -t 0` on a `follow` misses lines that it has read ahead.
  *

@@ -13,7 +13,11 @@
  *
  * So the state in the oldest index is repaired from its copy (*.state), a later index or the checkpoint. A segment's
  * header is repaired from its index, the previous segment or `base`, and a cell file from its second slot. A running
- * member can also rewrite headers and cell files from memory. */
+ * member can also rewrite headers and cell files from memory.
+ *
+ * A damaged or missing index is rebuilt from its segment, and so is a missing *.state file. A member does not start
+ * if it cannot repair the state in the oldest index, a segment's header, `identity`, `vote` or `base`. If it cannot
+ * repair `birth` or `stamps`, it treats its folder as an old copy. */
 #ifndef CLOG_LOG_SCRUB_H
 #define CLOG_LOG_SCRUB_H
 

@@ -1,3 +1,10 @@
+/* Implements refresh.h. These reads refresh first:
+ *
+ *   mount  a missing record, part or log; a reader's name; opening `follow` or `first`; opening or stat of `stream`,
+ *          since/WHEN or the last part; listing records/, parts/ or the top folder
+ *   HTTP   a missing record; a range that reaches the end; a tail without `from`; logs, retention, the access list,
+ *          tokens and the level
+ *   gRPC   Read and Consume past the end; a search by time; an unknown log or reader */
 #include "service/service.h"
 
 #include <assert.h>

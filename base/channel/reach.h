@@ -1,6 +1,8 @@
 /* reach: checks whether another process can see one of our folders, under any path. A container or sandbox that shares
  * only our network cannot. The check compares the mount tables in /proc, which needs no privilege and never waits for a
- * disk. It ignores permissions. */
+ * disk. It ignores permissions.
+ *
+ * A local caller in a container whose table exceeds REACH_MOUNTS_MAX is not recognized, and so needs a token. */
 #ifndef CLOG_BASE_CHANNEL_REACH_H
 #define CLOG_BASE_CHANNEL_REACH_H
 

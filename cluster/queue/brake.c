@@ -4,7 +4,8 @@
  * records would only use up attempts. But the failed jobs may still wait for an hour after the outage has ended. So one
  * new record goes out as a probe now and then, and any success lifts the brake. The probe is the newest record, because
  * the cause may also be a long run of bad jobs, with good ones behind it. Jobs that were put off have probes of their
- * own, so that neither kind starves the other. There the probe is the job that became due last. */
+ * own, so that neither kind starves the other. There the probe is the job that became due last. A reader with a
+ * delay probes with its oldest new record instead of its newest. */
 #include "cluster/queue/ticket.h"
 
 #include "base/observe/observe.h"

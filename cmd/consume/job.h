@@ -10,7 +10,10 @@
  *   dead_letter.c  the log of --dead-letter
  *   handler.c      a command's process, with handler_input.c for its stdin and relay.c for its stderr
  *
- * Callbacks only wake the loop. The loop checks every slot's state itself, so it may block in a call at any point. */
+ * Callbacks only wake the loop. The loop checks every slot's state itself, so it may block in a call at any point.
+ *
+ * If the cluster cannot store the time of `release TIME`, the slot keeps its job until the cluster can, or until
+ * that time has passed. */
 #ifndef CLOG_CMD_CONSUME_JOB_H
 #define CLOG_CMD_CONSUME_JOB_H
 

@@ -123,7 +123,8 @@ static bool gets_past_failures(struct jobs *jobs)
 /* Whether exit status 126 or 127 (the shell cannot run a program) counts as the record's failure. If the command is
  * broken, counting it would make every record a dead letter. If one record causes it, not counting it would stop the
  * workers for good. So it counts for one record at a time, and a second record in a row shows that the command is
- * broken. Retries prove nothing, because a quiet queue delivers nothing else. */
+ * broken. Retries prove nothing, because a quiet queue delivers nothing else. It never counts if the program is
+ * missing, or if the queue cannot get past the record: that takes a dead-letter log, or in_flight above 1 and -f. */
 static bool blames_record(struct job *job)
 {
 	struct jobs *jobs = job->jobs;

@@ -1,4 +1,7 @@
-/* sidecar: a process that serves clog's handlers, and outlives clog for as long as one of them needs it. */
+/* sidecar: a process that serves clog's handlers, and outlives clog for as long as one of them needs it.
+ *
+ * There are two, which ps(1) shows as exec-stdin (input_fs.h) and exec-stderr (relay.h). A handler's background
+ * child keeps them too. */
 #ifndef CLOG_CMD_CONSUME_SIDECAR_H
 #define CLOG_CMD_CONSUME_SIDECAR_H
 

@@ -1,4 +1,6 @@
-/* config: the configuration file, one mapping in YAML whose keys are the names of the long options. */
+/* config: the configuration file, one mapping in YAML whose keys are the names of the long options.
+ *
+ * Only the key `http` may appear twice, so that a script can override the line that `clog cluster init` wrote. */
 #ifndef CLOG_CMD_OPTIONS_CONFIG_H
 #define CLOG_CMD_OPTIONS_CONFIG_H
 

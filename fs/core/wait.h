@@ -31,7 +31,9 @@
 #define WAIT_WRITES_MAX (16U << 10)      /* deferred writes */
 #define WAIT_WRITES_SIZE_MAX (32U << 20) /* bytes of their data */
 #define WAIT_OUTAGE_FACTOR 8U            /* on those bytes, with several users or a long --append-timeout */
-#define WAIT_PARKED_SIZE_MAX (32U << 20) /* bytes of parked requests */
+/* Bytes of parked requests, which wait for a late commit (late.h) or a restart. Beyond that, a write of more than
+ * LATE_SMALL_SIZE goes ahead of the commit, and after a restart a request fails with EAGAIN. */
+#define WAIT_PARKED_SIZE_MAX (32U << 20)
 /* Bytes of one user's inquiries. All users together have twice that for names, and again for facts. */
 #define WAIT_INQUIRIES_SIZE_MAX (8U << 20)
 

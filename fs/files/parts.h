@@ -8,7 +8,9 @@
  * A part is finished once another follows it. Then it never changes, so the kernel keeps its pages from one opening to
  * the next. read(2) asks for the attributes before it uses those pages, at most once in PARTS_TRUST_S, and so learns of
  * a trim. A mapping does not ask, and outlasts the trim (mapped.h). Reading a finished part again is about as fast as
- * reading a plain file. */
+ * reading a plain file.
+ *
+ * A new cluster lists parts/ only once it has another log, a setting, a reader or an append with an id. */
 #ifndef CLOG_FS_FILES_PARTS_H
 #define CLOG_FS_FILES_PARTS_H
 

@@ -17,7 +17,12 @@
  * May use: caller/, core/, mount/.
  *
  * FUSE forwards all flock(2) calls or none, so the mount serves them for every file. The saved reply to FUSE_INIT lists
- * flock only once a program has used it: 0.4.0 compares that reply, and can continue the mount until then. */
+ * flock only once a program has used it: 0.4.0 compares that reply, and can continue the mount until then.
+ *
+ * flock(1) creates a missing key if its user may produce and read. Otherwise it only locks. For a missing key, the
+ * mount's --mode must also let the user write.
+ *
+ * Without a leader, a log's file `locks` opens only if the log is not compacted, and shows only this mount's locks. */
 #ifndef CLOG_FS_LOCKS_LOCKS_H
 #define CLOG_FS_LOCKS_LOCKS_H
 

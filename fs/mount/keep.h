@@ -19,7 +19,8 @@
 #define KEEP_OTHERS_MAX (33U << 10) /* slots that no pool counts: those tables, and watched files */
 #define KEEP_REQUEST_SIZE 256u      /* bytes reserved for the FUSE_INIT request, and for its answer */
 #define KEEP_PATH_SIZE 4096u
-#define KEEP_WINDOWS_MAX (1u << 20) /* limit on windows (ranges of node numbers, node.h) in a mount's life */
+/* Limit on windows (ranges of node numbers for huge offsets, node.h) in a mount's life. Further ones give EOVERFLOW. */
+#define KEEP_WINDOWS_MAX (1u << 20)
 /* A bit in keep_head.version, set once a table of windows (node.h) follows the files. Until then, a clogd that knows
  * only one log can take over. */
 #define KEEP_WINDOWED 0x100u

@@ -23,7 +23,8 @@
  *   GROUP_MAX_SIZE_REACHED,
  *   MESSAGE_TOO_LARGE
  *
- * clogd closes the connection if a request is malformed or unauthenticated, or if it refuses a batch with acks=0. */
+ * clogd closes the connection if a request is malformed or unauthenticated, or if it refuses a batch with acks=0. A
+ * member that is catching up or cannot reach a majority also closes connections, so that clients try another. */
 #ifndef CLOG_NET_KAFKA_CODES_H
 #define CLOG_NET_KAFKA_CODES_H
 

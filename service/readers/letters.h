@@ -5,7 +5,14 @@
  *   clog.offset             the record's offset in that log, in decimal
  *   clog.attempts           how many attempts have failed, in decimal
  *   clog.reason             why the last one did; left out if that is not known
- *   clog.key                the record's key, if the letter must not have it (service_letter_hide_key) */
+ *   clog.key                the record's key, if the letter must not have it (service_letter_hide_key)
+ *
+ * A compacted dead-letter log has two safeguards. Compaction waits for the reader clog.redrive. And a letter never
+ * replaces a value that is not a letter: its key moves into the header clog.key instead, from which a redrive
+ * restores it. If that header does not fit, the job stays in its queue.
+ *
+ * clog.redrive does not record whether a letter was sent back or skipped, so the dashboard shows both as "retried or
+ * discarded". */
 #ifndef CLOG_SERVICE_READERS_LETTERS_H
 #define CLOG_SERVICE_READERS_LETTERS_H
 

@@ -65,11 +65,9 @@ def rows(cases):
 
 def tables():
     """What works, and what does not."""
-    special = [case for case in OF_LOGS if case.works and case.result not in COMMON and case.phase != WATCH]
     return ("## What works\n\n| use | result | programs |\n| --- | --- | --- |\n" + "".join(common()) +
             "| `cp text keys/` | a record in a [drop folder](keys.md#drop-folders) | " +
             programs(case for case in CASES if case.phase == KEYS) + " |\n"
-            f"\nOther uses are tested with {programs(special)}.\n"
             "\n## Watchers\n\nThese programs follow a log by [inotify](mount.md#inotify).\n\n"
             "| program | use | result |\n| --- | --- | --- |\n" +
             "".join(rows(case for case in CASES if case.phase == WATCH)) +

@@ -26,7 +26,6 @@ LIMITS = {
         "settings": "SERVICE_SETTINGS_MAX SERVICE_VALUE_SIZE_MAX SERVICE_SETTINGS_SIZE_MAX",
         "keys for": "KEYS_MAX KEYS_FILE_SIZE_MAX",
         "networks in": "ACCEPTOR_NETWORKS_MAX",
-        "mounts of a local": "REACH_MOUNTS_MAX",
         "disk kept free": "CLUSTER_RESERVE_SIZE",
         "`ulimit -f`": "LOG_SEGMENT_SIZE_DEFAULT+2**20",  # check_largest in log/open.c
         "`ulimit -Hn`": "CLUSTER_LOG_DESCRIPTORS+CLUSTER_PEER_DESCRIPTORS+CHANNELS_DESCRIPTORS",
@@ -60,7 +59,6 @@ LIMITS = {
         "mounts": "CONFIG_MOUNTS_MAX",
         "writes waiting": "WAIT_WRITES_MAX WAIT_WRITES_SIZE_MAX WAIT_WRITES_SIZE_MAX*WAIT_OUTAGE_FACTOR FS_DEADLINE_MS",
         "lines queued": "BUFFERED_WINDOW_SIZE BUFFERED_POOL_SIZE",
-        "requests waiting": "WAIT_PARKED_SIZE_MAX LATE_SMALL_SIZE",
         "open files": "KEEP_FILES_MAX",
         "open `take`": "JOB_SLOTS_MAX",
         "copies of": "MAPPED_SIZE_MAX MAPPED_FILES_MAX",
@@ -68,10 +66,8 @@ LIMITS = {
         "temporary files": "KEYS_TEMPORARY_MAX/2 KEYS_TEMPORARY_MAX",
         "locks on keys": "LOCKS_KEYS_MAX/2 LOCKS_KEYS_MAX",
         "other locks": "LOCKS_LOCAL_MAX/2 LOCKS_LOCAL_MAX",
-        "key names": "WATCHED_KEYS_SIZE_MAX",
         "individually": "KEYS_IDLE_MAX",
         "a seek": "SEEK_SIZE_MAX",
-        "[ranges": "KEEP_WINDOWS_MAX",
     },
     "HTTP": {
         "request line": "HTTP_HEADER_SIZE_MAX HTTP_HEADERS_MAX HTTP_HEADER_MS",
@@ -85,7 +81,6 @@ LIMITS = {
         "all bodies": "HTTP_BODIES_SIZE_MAX 503",  # the status
         "time for a body": "HTTP_BODY_MS 1000 HTTP_BODY_RATE",  # the rate is for a second
         "JSON": "HTTP_JSON_DEPTH_MAX HTTP_BATCH_COUNT_MAX",
-        "chunk": "HTTP_CHUNKS_EXTRA_MAX HTTP_EARLY_SIZE_MAX",
         "`Clog-Key`": "HTTP_ATTRIBUTES_SHOWN_MAX",
         "a consumer's": "HTTP_CONSUMER_S_MAX*1000",
     },

@@ -12,6 +12,7 @@ struct clog_error;
 
 #define HTTP_HEADER_SIZE_MAX (24u << 10) /* bytes of a request's line and headers: the largest token and 8 KiB */
 #define HTTP_HEADERS_MAX 64u             /* that a request has */
+/* Bytes of a chunked body's extensions. */
 #define HTTP_CHUNKS_EXTRA_MAX (64u << 10)
 
 /* A name and a value, each with a NUL behind it. */
