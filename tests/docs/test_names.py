@@ -141,6 +141,11 @@ class Names(unittest.TestCase):
         page = text("docs/reference/events.md")
         self.assertEqual(page, events.page(page), "run docs/events.py")
 
+    def test_making_a_page_keeps_its_hand_written_tables(self):
+        own = "| a |\n| --- |\n| b |\n"
+        page = f"# Page\n\n{own}\n## Made\n\n| old |\n| --- |\n\n{own}\n## Other\n\n{own}"
+        self.assertEqual(events.fill_tables(page, {"## Made": ["| new |", "| --- |"]}), page.replace("old", "new"))
+
     def test_constants_have_the_values_that_the_pages_say(self):
         units = {"": 1, "ms": 1, "s": 1000, "KiB": 1 << 10, "MiB": 1 << 20}
         told = re.findall(r"^\| `([A-Z_]+)` \| ([\d,]+) ?(\w*) \|", text("docs/internals/protocol.md"), re.M)
