@@ -9,6 +9,7 @@
  *   mark before it overwrites those bytes.
  * - So does a start that finds the near mark lost, and no stop marker after the frames (near.h).
  * The mark keeps this record until log_accept_end, which clogd calls once its probation is durable.
+ * A checkpoint (log/scrub.h) that lies past the last entry also reveals a lost end.
  *
  * The mark also reveals an old copy that was put over the folder while newer stores stayed: the copy's last store lacks
  * STORE_CONTINUED. Its last entries may never have been committed, but the newer stores say that entries with those

@@ -60,6 +60,7 @@ LIMITS = {
         "writes waiting": "WAIT_WRITES_MAX WAIT_WRITES_SIZE_MAX WAIT_WRITES_SIZE_MAX*WAIT_OUTAGE_FACTOR FS_DEADLINE_MS",
         "lines queued": "BUFFERED_WINDOW_SIZE BUFFERED_POOL_SIZE",
         "open files": "KEEP_FILES_MAX",
+        "open `stream`": "STREAM_OPENS_MAX",
         "open `take`": "JOB_SLOTS_MAX",
         "copies of": "MAPPED_SIZE_MAX MAPPED_FILES_MAX",
         "memory for": "POOLS_MEMORY_SIZE/2 POOLS_MEMORY_SIZE",
@@ -67,6 +68,7 @@ LIMITS = {
         "locks on keys": "LOCKS_KEYS_MAX/2 LOCKS_KEYS_MAX",
         "other locks": "LOCKS_LOCAL_MAX/2 LOCKS_LOCAL_MAX",
         "individually": "KEYS_IDLE_MAX",
+        "users tracked": "WATCHED_AUDIENCE_MAX",
         "a seek": "SEEK_SIZE_MAX",
     },
     "HTTP": {
@@ -143,6 +145,7 @@ SENTENCES = {
     "a third one {:,}.": "SERVICE_TAKES_MAX/8/4",
     "the pause ends after {} s": "FS_DEADLINE_MS/1000",
     "accepts {:,} connections": "HTTP_CONNECTIONS_MAX RPC_CONNECTIONS_MAX KAFKA_CONNECTIONS_MAX",
+    "the clients get {} ms together": "TURN_NS/10**6",
     "at most {} % of its time": "TURN_PERCENT",
     # Indexes and their reserve, paused passes, an estimate, and a scan's keys, slots and marks.
     "compacted logs, up to {} MiB": "(SERVICE_KEYS_SIZE_MAX+INDEX_RESERVE_SIZE+PASS_PAUSED_SIZE_MAX+"

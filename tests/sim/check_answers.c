@@ -1,3 +1,6 @@
+/* Checks the answers that clients get. An acknowledged append is durable on a majority, and in the log once; a refused
+ * one is never there. A client can go on with an evicted session for DEDUP_GRACE_MS, unless the leader forgot it.
+ * What a member remembers of such a session agrees with the committed log. */
 #include <errno.h>
 #include <inttypes.h>
 #include <string.h>
