@@ -1,7 +1,4 @@
-"""What compaction costs for each appended record, with few keys and with many.
-
-The leader's reads grow with the keys, because a pass scans the history once for each set of keys that fits in memory.
-"""
+"""What compaction costs for each appended record, with few keys and with many."""
 
 import re
 import tempfile
