@@ -461,7 +461,7 @@ bool check_whole(struct node *node)
 	bool whole = true;
 	log_stat(look_log(node->cluster), &stat);
 	for (uint64_t entry = stat.first_entry; entry <= node->checked && !world_broken(&node->sim->world); entry++)
-		whole = check_entry(node, entry) && !log_is_damaged(look_log(node->cluster), entry) && whole;
+		whole = check_entry(node, entry) && whole;
 	return whole && !check_unreadable(node, &(struct service_read){0});
 }
 

@@ -291,8 +291,7 @@ struct node *check_find(struct sim *sim, uint64_t member);
 struct check_leader *check_leader_of(struct sim *sim, uint64_t term);
 /* The next frame of the log that the member holds for committed is as it must be. False when it cannot be read now. */
 bool check_entry(struct node *node, uint64_t entry);
-/* Reads again all that it holds for committed. Returns whether all of it could be read, and none awaits a repair:
- * one whose sync has failed can be read, but is not durable. */
+/* Reads again all that it holds for committed. Returns whether all of it could be read. */
 bool check_whole(struct node *node);
 
 /* ---- schedule_clock.c ---- */

@@ -165,6 +165,18 @@ void schedule_replace(struct sim *sim)
 
 /* ---- Looking after ---- */
 
+/* A repair whose sync has failed can be read, but is not durable. The log still lists that damage. */
+static bool awaits_repair(const struct node *node)
+{
+	const struct log *log = look_log(node->cluster);
+	struct log_stat stat;
+	log_stat(log, &stat);
+	for (uint64_t entry = stat.first_entry; entry <= node->checked; entry++)
+		if (log_is_damaged(log, entry))
+			return true;
+	return false;
+}
+
 static void look_after(struct node *node)
 {
 	struct sim *sim = node->sim;
@@ -177,7 +189,7 @@ static void look_after(struct node *node)
 	/* What was lost is there again, and replayed: the next damage may come. */
 	if (schedule_damaged(node) && !node->copied && node_up(node) && check_votes(node) && !host_rewrites(node) &&
 	    node->checked >= sim->schedule.damaged_last[node->index] && check_whole(node) &&
-	    check_archive_whole(node) && !look_logs_lost(node->cluster)) {
+	    !awaits_repair(node) && check_archive_whole(node) && !look_logs_lost(node->cluster)) {
 		world_trace(&sim->world, "%s is whole again", node->name);
 		sim->schedule.damaged &= ~(1u << node->index);
 		/* A page that nothing has needed so far must not add to the next fault. */
