@@ -11,8 +11,8 @@
  * 3. A sighting is used once.
  *
  * Some calls only look a name up, such as an open with O_PATH. If their thread then opens that node at once, by an
- * O_PATH descriptor or as the first user of a bind mount, the two calls look like one open, and count as one. So such an
- * open within a second of the lookup may get the value from that lookup.
+ * O_PATH descriptor or as the first user of a bind mount, the two calls look like one open, and count as one. So such
+ * an open within a second of the lookup may get the value from that lookup.
  *
  * A lost sighting only costs a round trip, so the table is small, and a hand-over does not save it. */
 #ifndef CLOG_FS_KEYS_SIGHTINGS_H
