@@ -17,6 +17,7 @@ RELEASES = {
     "0.4.0": ("b2c2f98b", "cmd/clogd", "cmd/clog", "client/lib/libclog.so.0.1.0"),
     "0.5.0": ("a2ac433c", "cmd/clogd", "cmd/clog", "client/lib/libclog.so.0.1.0"),
     "0.6.0": ("87499093", "cmd/clogd", "cmd/clog", "client/lib/libclog.so.0.1.0"),
+    "0.7.0": ("8af4cc33", "cmd/clogd", "cmd/clog", "client/lib/libclog.so.0.1.0"),
 }
 LAST = list(RELEASES)[-1]
 
