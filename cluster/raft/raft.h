@@ -115,6 +115,8 @@ int core_raise(struct core *core, uint64_t now_ms, uint64_t term);
 int core_resign(struct core *core, uint64_t now_ms);
 /* Whether a base is being installed. */
 bool core_installing(const struct core *core);
+/* The entry of the configuration in force; 0 if there is none. */
+uint64_t core_members_entry(const struct core *core);
 /* Whether the configuration in force is committed. */
 bool core_settled(const struct core *core);
 

@@ -66,6 +66,13 @@ static int fill_configurations(struct core *core, const struct core_state *state
 	return rc;
 }
 
+uint64_t core_members_entry(const struct core *core)
+{
+	const struct raft *raft = &core->raft;
+	return raft->configuration_uncommitted_index != 0 ? raft->configuration_uncommitted_index
+	                                                  : raft->configuration_committed_index;
+}
+
 int core_learn_members(struct core *core, const struct machine_members *last, const struct machine_members *before)
 {
 	const struct raft *raft = &core->raft;

@@ -60,6 +60,8 @@ enum memory_fate {
 	MEMORY_ZEROED,    /* for a sector past the size at the last sync: there, and zeros. Else lost */
 };
 
+/* From now on a crash tears no sector of a file whose path ends with this: such a sector is kept. Borrowed. */
+void memory_disk_keep_sectors_whole(struct memory_disk *disk, const char *ending);
 /* How many sectors, and changes of names, are at stake. */
 size_t memory_disk_sectors(const struct memory_disk *disk);
 size_t memory_disk_changes(const struct memory_disk *disk);

@@ -44,6 +44,7 @@ struct memory_disk *memory_disk_clone(const struct memory_disk *disk)
 	copy->room = disk->room;
 	copy->capacity = disk->capacity;
 	copy->births = disk->births;
+	copy->whole_sectors = disk->whole_sectors;
 	return copy;
 }
 
@@ -95,6 +96,19 @@ void memory_disk_kill(struct memory_disk *disk)
 	memory_sweep(disk);
 }
 
+void memory_disk_keep_sectors_whole(struct memory_disk *disk, const char *ending)
+{
+	disk->whole_sectors = ending;
+}
+
+static bool keeps_sectors_whole(const struct memory_disk *disk, size_t file)
+{
+	for (size_t i = 0; i < disk->names.count; i++)
+		if (disk->names.items[i].file == (int)file && memory_ends_with(disk->names.items[i].path, disk->whole_sectors))
+			return true;
+	return false;
+}
+
 void memory_disk_crash(struct memory_disk *disk, const unsigned char *fates, const bool *kept)
 {
 	size_t i, sectors;
@@ -103,7 +117,7 @@ void memory_disk_crash(struct memory_disk *disk, const unsigned char *fates, con
 		if (disk->files[i] == NULL)
 			continue;
 		sectors = memory_file_dirty_sectors(disk->files[i]);
-		memory_file_crash(disk->files[i], fates);
+		memory_file_crash(disk->files[i], fates, keeps_sectors_whole(disk, i));
 		fates = fates == NULL ? NULL : fates + sectors;
 	}
 	for (i = 0; i < disk->change_count; i++)

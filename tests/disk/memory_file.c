@@ -172,14 +172,17 @@ static bool settle_sector(struct memory_file *file, size_t sector, unsigned char
 	return false;
 }
 
-void memory_file_crash(struct memory_file *file, const unsigned char *fates)
+void memory_file_crash(struct memory_file *file, const unsigned char *fates, bool whole)
 {
 	size_t sector, end = file->durable_size, sector_end;
 
 	for (sector = 0; sector < file->sectors; sector++) {
 		if (!file->dirty[sector])
 			continue;
-		if (fates != NULL && settle_sector(file, sector, *fates++)) {
+		unsigned char fate = fates == NULL ? MEMORY_LOST : *fates++;
+		if (whole && (fate == MEMORY_TORN_HEAD || fate == MEMORY_TORN_TAIL))
+			fate = MEMORY_KEPT;
+		if (settle_sector(file, sector, fate)) {
 			sector_end = (sector + 1) * MEMORY_SECTOR_SIZE;
 			sector_end = sector_end < file->size ? sector_end : file->size;
 			end = sector_end > end ? sector_end : end;

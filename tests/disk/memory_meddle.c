@@ -15,14 +15,15 @@ void memory_disk_ignore_sync(struct memory_disk *disk, const char *ending)
 	disk->ignored_sync = ending;
 }
 
+bool memory_ends_with(const char *path, const char *ending)
+{
+	return ending != NULL && strlen(path) >= strlen(ending) &&
+	       strcmp(path + strlen(path) - strlen(ending), ending) == 0;
+}
+
 bool memory_sync_is_ignored(const struct memory_disk *disk, const char *path)
 {
-	size_t size = strlen(path), ending;
-
-	if (disk->ignored_sync == NULL)
-		return false;
-	ending = strlen(disk->ignored_sync);
-	return size >= ending && strcmp(path + size - ending, disk->ignored_sync) == 0;
+	return memory_ends_with(path, disk->ignored_sync);
 }
 
 void memory_disk_set_resident(struct memory_disk *disk, size_t size, unsigned reads)

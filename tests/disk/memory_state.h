@@ -63,6 +63,7 @@ struct memory_disk {
 	void *watch_arg;
 	const char *ignored_sync;
 	const char *failed_reads;
+	const char *whole_sectors;
 	size_t resident;
 	unsigned resident_reads;
 	uint64_t room, capacity;
@@ -88,8 +89,9 @@ size_t memory_file_dirty_sectors(const struct memory_file *file);
 void memory_file_fail_sync(struct memory_file *file);
 /* Sectors that are not dirty are read from the disk again. */
 void memory_file_evict(struct memory_file *file);
-/* Gives each dirty sector its fate, in order; fates NULL means lost. What is left is durable. */
-void memory_file_crash(struct memory_file *file, const unsigned char *fates);
+/* Gives each dirty sector its fate, in order; fates NULL means lost. With `whole`, a sector that would be torn is kept.
+ * What is left is durable. */
+void memory_file_crash(struct memory_file *file, const unsigned char *fates, bool whole);
 
 /* memory_names.c */
 struct memory_name *memory_names_find(const struct memory_names *names, const char *path);
@@ -132,6 +134,8 @@ int memory_stamps(struct log_disk *door, const char *path, struct log_stamps *st
 /* memory_meddle.c */
 /* NULL when there is none. */
 struct memory_file *memory_file_at(const struct memory_disk *disk, const char *path);
+/* False if `ending` is NULL. */
+bool memory_ends_with(const char *path, const char *ending);
 /* Whether a sync of the path is to be forgotten. */
 bool memory_sync_is_ignored(const struct memory_disk *disk, const char *path);
 

@@ -86,9 +86,10 @@ struct check_append *check_new_append(struct sim *sim, struct node *node, uint32
 	struct world *world = &sim->world;
 	struct check_append *append = add(sim, node, log, expected);
 	append->count = world_chance(world, 700) ? 1 : (uint32_t)world_between(world, 1, CHECK_COUNT_MAX);
-	for (uint32_t i = 0; i < append->count; i++)
-		append->sizes[i] = (uint32_t)world_between(world, CHECK_RECORD_SIZE_MIN,
-		                                           world_chance(world, 50) ? CHECK_RECORD_SIZE_MAX : 300);
+	for (uint32_t i = 0; i < append->count; i++) {
+		const bool large = world_chance(world, sim->aim.large ? 800 : 50);
+		append->sizes[i] = (uint32_t)world_between(world, CHECK_RECORD_SIZE_MIN, large ? CHECK_RECORD_SIZE_MAX : 300);
+	}
 	return append;
 }
 
@@ -292,6 +293,7 @@ static void take(struct node *node, const struct log_frame *frame, uint64_t hash
 	else if (header->type == LOG_RECORDS)
 		take_records(sim, frame);
 	int rc = machine_apply(&check->machine, frame);
+	check->entries[check->last].members_entry = check->machine.members.entry;
 	check_logs_take(sim, frame);
 	check_settings_taken(sim);
 	check_clocks(sim, frame);
@@ -436,7 +438,7 @@ void check_opened(struct node *node)
 	node->overwritten = 0;
 	node->copied = node->copied || (node->lossy && look_probation(node->cluster));
 	if (look_probation(node->cluster) && !node->copied && !node->was_on_probation)
-		world_break(&node->sim->world, "%s starts on probation, and its data folder is no copy", node->name);
+		world_break(&node->sim->world, "%s starts on probation, and its data folder is no copy and has lost nothing", node->name);
 	node->checked = node->logs_checked = node->base_checked = 0;
 	node->next_offset = 0;
 }

@@ -86,6 +86,7 @@ struct check_append {
 struct check_entry {
 	uint64_t hash; /* of its frame */
 	uint64_t term;
+	uint64_t members_entry; /* the last change of members up to it */
 	uint64_t seen_us; /* when the checker saw it committed */
 	bool seen_late;   /* damage had hidden it for a while */
 };
@@ -293,6 +294,11 @@ struct check_leader *check_leader_of(struct sim *sim, uint64_t term);
 bool check_entry(struct node *node, uint64_t entry);
 /* Reads again all that it holds for committed. Returns whether all of it could be read. */
 bool check_whole(struct node *node);
+
+/* ---- check_memory.c ---- */
+
+/* The member has forgotten no committed entry and no change of members, or is kept from acting on that. */
+void check_memory(struct node *node);
 
 /* ---- schedule_clock.c ---- */
 

@@ -41,6 +41,8 @@ const char *fault_name(unsigned fault)
 		[FAULT_UNREADABLE] = "unreadable",
 		[FAULT_MISSING] = "missing",
 		[FAULT_OUTAGE] = "outage",
+		[FAULT_STRIKE] = "strike",
+		[FAULT_DRIFT] = "drift",
 	};
 	return names[fault];
 }

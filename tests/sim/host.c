@@ -17,16 +17,22 @@ static struct node *of(struct cluster_host *door)
 
 /* ---- Clocks ---- */
 
+/* How much time has passed by the member's clocks. */
+static uint64_t own_us(const struct node *node)
+{
+	return node_now_us(node) * node->rate / NODE_TRUE_RATE;
+}
+
 static uint64_t host_now_ms(struct cluster_host *door)
 {
 	const struct node *node = of(door);
-	return node->base_ms + node_now_us(node) / WORLD_MS;
+	return node->base_ms + own_us(node) / WORLD_MS;
 }
 
 static uint64_t host_time_ns(struct cluster_host *door)
 {
 	const struct node *node = of(door);
-	return WORLD_START_NS + node->time_shift_ns + node_now_us(node) * 1000u;
+	return WORLD_START_NS + node->time_shift_ns + own_us(node) * 1000u;
 }
 
 /* A process that gets no time now is called later. True when it is so. */
@@ -58,7 +64,7 @@ static void host_wake_at(struct cluster_host *door, uint64_t at_ms)
 	/* What is not to come within the life of a simulation need not be kept. */
 	if (ms > 100u * 3600 * 1000)
 		return;
-	uint64_t at_us = ms * WORLD_MS;
+	uint64_t at_us = (ms * WORLD_MS * NODE_TRUE_RATE + node->rate - 1) / node->rate;
 	world_after(world, at_us > world->now_us ? at_us - world->now_us : 0, fire_timeout, node, node->wake);
 }
 

@@ -8,6 +8,8 @@ void hunt_prepare(const struct mutant *mutant, struct sim_options *options)
 	options->mutant = mutant;
 	if (options->logs == SIM_BY_SEED)
 		options->logs = mutant->keys ? SIM_KEYED_LOGS : mutant->many ? SIM_MANY_LOGS : SIM_ONE_LOG;
+	if (options->aim == AIM_BY_SEED)
+		options->aim = mutant->aimed ? AIM_ALWAYS : AIM_NEVER;
 	options->forced |= mutant->needs;
 	options->features_forced |= mutant->features;
 	if (mutant->alone) {

@@ -40,8 +40,12 @@ static void draw_size(struct sim *sim)
 	static const unsigned sizes[] = {1, 2, 3, 3, 3, 3, 4, 5, 5, 7};
 	struct world *world = &sim->world;
 	unsigned drawn = sizes[world_between(world, 0, sizeof sizes / sizeof sizes[0] - 1)];
+	const bool aimed = sim->aim.kind != AIM_NONE;
+	if (aimed && (drawn < 3 || drawn > 5 || sim->aim.kind == AIM_PAIR))
+		drawn = 3;
 	sim->node_count = sim->options.members != 0 ? sim->options.members : drawn;
-	sim->voters = world_chance(world, 700) ? sim->node_count : (unsigned)world_between(world, 1, sim->node_count);
+	sim->voters = aimed || world_chance(world, 700) ? sim->node_count
+	                                                : (unsigned)world_between(world, 1, sim->node_count);
 	sim->voters = sim->voters > SERVICE_VOTERS_MAX ? SERVICE_VOTERS_MAX : sim->voters;
 	sim->segment_size = LOG_SEGMENT_SIZE_MIN * (uint32_t)world_between(world, 1, 3);
 	sim->deadline_ms = (uint32_t)world_between(world, 1000, 6000);
@@ -79,6 +83,7 @@ static void begin(struct sim *sim)
 {
 	sim->many = features_many_logs(&sim->options);
 	sim->features.on = features_draw(&sim->options);
+	aim_init(sim);
 	draw_size(sim);
 	net_init(sim);
 	check_init(sim);
@@ -113,6 +118,7 @@ static void end(struct sim *sim)
 	sim->counts.failures = world_broken(&sim->world);
 	for (unsigned i = 0; i < NET_NODES_MAX; i++)
 		node_finish(&sim->nodes[i]);
+	aim_finish(sim);
 	net_finish(sim);
 	refusals_finish(sim);
 	keys_life_finish(sim);

@@ -76,6 +76,21 @@ const struct machine *look_machine(const struct cluster *cluster)
 	return &cluster->machine;
 }
 
+size_t look_voters(const struct cluster *cluster)
+{
+	return machine_voters(&cluster->machine.members);
+}
+
+uint64_t look_raft_members(const struct cluster *cluster)
+{
+	return core_members_entry(cluster->core);
+}
+
+bool look_installs(const struct cluster *cluster)
+{
+	return core_installing(cluster->core);
+}
+
 uint64_t look_first_damage(const struct cluster *cluster)
 {
 	const struct log_damage *damage;

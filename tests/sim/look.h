@@ -35,6 +35,12 @@ uint64_t look_open(const struct cluster *cluster, uint64_t member);
 uint64_t look_applied(const struct cluster *cluster);
 /* Its machine, which stands at the log's end. */
 const struct machine *look_machine(const struct cluster *cluster);
+/* How many members vote by that machine. */
+size_t look_voters(const struct cluster *cluster);
+/* The entry of the configuration that its Raft goes by. */
+uint64_t look_raft_members(const struct cluster *cluster);
+/* Whether it is installing a snapshot, whose members Raft gets afterwards. */
+bool look_installs(const struct cluster *cluster);
 /* The first entry that it has lost, or the last one that it has. */
 uint64_t look_first_damage(const struct cluster *cluster);
 /* The last entry that it has lost; 0 if it knows of none. */

@@ -40,6 +40,8 @@ static void new_disk(struct node *node, struct memory_disk *memory)
 {
 	node->memory = memory;
 	memory_disk_set_clock(memory, disk_time_ns, node);
+	/* A store with a sector that is neither old nor new counts as damaged (log/segment/tear.h). */
+	memory_disk_keep_sectors_whole(memory, ".store");
 	node->faulty = faulty_disk_create(memory_disk_door(node->memory));
 	node->door.disk = faulty_disk_door(node->faulty);
 	node->door.disk->space = node_space;
@@ -56,6 +58,7 @@ void node_init(struct node *node, struct sim *sim, unsigned index)
 	snprintf(node->name, sizeof node->name, "n%u", index);
 	snprintf(node->address, sizeof node->address, "n%u:1", index);
 	node->base_ms = world_between(&sim->world, 0, 1000000000);
+	node->rate = NODE_TRUE_RATE;
 	node->time_shift_ns = world_between(&sim->world, 0, 2000000000);
 	host_init(node);
 	new_disk(node, memory_disk_create());
@@ -311,7 +314,7 @@ void node_wipe(struct node *node)
 	node_change_disk(node, memory_disk_create());
 	memory_disk_destroy(node->old);
 	node->old = NULL;
-	node->id = 0;
+	node->id = node->kept = 0;
 	node->copied = false;
 	node->joined = false;
 	node->founder = node->founder && node->sim->check.last == 0;
@@ -352,6 +355,8 @@ void node_after(struct node *node)
 		fails(node);
 	} else {
 		check_member(node);
+		check_memory(node);
+		aim_look(node);
 		coordinator_check_member(node);
 		early_check_member(node);
 		if (node->stopped) {

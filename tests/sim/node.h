@@ -20,6 +20,7 @@ struct sim;
 #define NODE_READS_MAX 256 /* out at a time */
 #define NODE_NAME_SIZE 24
 #define NODE_DATA "data"
+#define NODE_TRUE_RATE 1000U /* microseconds of a right clock in a millisecond */
 
 /* How a life ends. */
 enum node_death { NODE_KILLED, NODE_POWER };
@@ -59,7 +60,7 @@ struct node {
 	bool doomed;             /* the call that the disk fails is where power is lost */
 	bool troubled;           /* the disk was given cause to fail it */
 	bool copied;             /* its disk has been, and it is on probation, or will be */
-	bool mixed;              /* files that came after the copy are still among those of the copy */
+	bool mixed;              /* it may refuse to start: its folder mixes old and new files, or lost metadata */
 	bool chowned;
 	bool lossy;              /* it has lost pages or files, and is not whole again yet */
 	uint64_t overwritten;    /* the last durable entry when its files were overwritten or lost; 0 once it was opened */
@@ -68,6 +69,7 @@ struct node {
 	struct clog_error failure;
 
 	uint64_t base_ms;       /* of its clock that never goes back */
+	uint64_t rate;          /* of both clocks, as NODE_TRUE_RATE */
 	uint64_t time_shift_ns; /* of its time of day */
 	uint64_t clock_set_us;  /* when that was last changed */
 	uint64_t paused_until_us;
@@ -83,6 +85,7 @@ struct node {
 
 	/* What the checker has seen of it. */
 	uint64_t checked;              /* committed entries, in this life */
+	uint64_t kept;                 /* the last committed entry that was ever on its disk */
 	uint64_t opened_entry;         /* the last one in its log when it was opened */
 	struct log_term *opened_terms; /* and the terms of that log */
 	size_t opened_term_count;

@@ -82,6 +82,8 @@ static void print_replay(const struct sim_options *options, uint64_t seed)
 	                                   [SIM_MANY_LOGS] = " --logs many",
 	                                   [SIM_KEYED_LOGS] = " --logs keys"};
 	printf("  replay: CLOG_TRACE=1 dev/sim%s", logs[options->logs]);
+	if (options->aim != AIM_BY_SEED)
+		printf(" --aim %s", options->aim == AIM_ALWAYS ? "always" : "never");
 	if (options->mutant != NULL)
 		printf(" --mutant %s", options->mutant->name);
 	if (options->members != 0)

@@ -50,6 +50,18 @@ void schedule_isolate(struct sim *sim, unsigned index, uint64_t us)
 	}
 }
 
+static void fire_isolate(void *arg, uint64_t token)
+{
+	struct sim *sim = arg;
+	if (!sim->schedule.calm)
+		schedule_isolate(sim, token % NET_NODES_MAX, token / NET_NODES_MAX);
+}
+
+void schedule_isolate_later(struct sim *sim, unsigned index, uint64_t after_us, uint64_t us)
+{
+	world_after(&sim->world, after_us, fire_isolate, sim, us * NET_NODES_MAX + index);
+}
+
 static void delay(struct sim *sim)
 {
 	struct world *world = &sim->world;
@@ -413,6 +425,7 @@ static void fire_calm(void *arg, uint64_t token)
 	struct sim *sim = arg;
 	world_trace(&sim->world, "the trouble is over");
 	sim->schedule.calm = true;
+	aim_end(sim);
 	schedule_heal(sim);
 	settle_start(sim);
 }
@@ -445,6 +458,7 @@ void schedule_cuts(struct node *node)
 {
 	struct world *world = &node->sim->world;
 	bool may = schedule_happens(node->sim, FAULT_MIDST) && !node->sim->schedule.calm && !node->troubled;
+	aim_remember(node);
 	if (may && world_chance(world, 400))
 		node_arm(node, (unsigned)world_between(world, 1, 8), true);
 }
@@ -456,7 +470,10 @@ static void draw_faults(struct sim *sim)
 	unsigned of_1000 = (unsigned)world_between(&sim->world, 100, 900);
 	for (unsigned i = 0; i < FAULT_COUNT; i++)
 		schedule->drawn |= world_chance(&sim->world, of_1000) ? FAULT_BIT(i) : 0;
-	schedule->mild = world_chance(&sim->world, 30);
+	schedule->drawn &= ~FAULT_BIT(FAULT_STRIKE);
+	if (sim->aim.kind != AIM_NONE)
+		schedule->drawn = aim_faults(sim, schedule->drawn);
+	schedule->mild = world_chance(&sim->world, 30) && sim->aim.kind == AIM_NONE;
 	if (schedule->mild)
 		schedule->drawn = FAULT_BIT(FAULT_LOSS);
 	else
@@ -470,15 +487,16 @@ void schedule_start(struct sim *sim)
 {
 	struct world *world = &sim->world;
 	struct schedule *schedule = &sim->schedule;
+	const bool aimed = sim->aim.kind != AIM_NONE;
 	draw_faults(sim);
 	dice_init(&schedule->dice, dice_next(&world->dice));
-	schedule->shrinks = world_chance(world, 500);
+	schedule->shrinks = world_chance(world, 500) && !aimed;
 	schedule->fills = world_chance(world, sim->options.forced & FAULT_BIT(FAULT_TIGHT) ? 800 : 250) &&
 	                  schedule_happens(sim, FAULT_TIGHT) && schedule->keep_ns == 0;
 	if (schedule->fills)
 		sim->segment_size = FILLED_SEGMENT_SIZE;
 	schedule->pause_us = world_between(world, 100, 2000) * WORLD_MS;
-	schedule->end_us = world_between(world, 10, 40) * WORLD_SECOND;
+	schedule->end_us = (aimed ? world_between(world, 3, 9) : world_between(world, 10, 40)) * WORLD_SECOND;
 	sim->deadline_ms += schedule->mild ? 4000 : 0;
 	sim->net.loss = (unsigned)world_between(world, 1, schedule->mild ? 20 : 150) *
 	                schedule_happens(sim, FAULT_LOSS);
@@ -490,9 +508,11 @@ void schedule_start(struct sim *sim)
 		bool late = world_chance(world, 400) && schedule_happens(sim, FAULT_JOIN);
 		if (late)
 			sim_count(sim, FAULT_JOIN);
-		node_open_later(&sim->nodes[i], world_between(world, 0, late ? schedule->end_us : 2 * WORLD_SECOND));
+		const uint64_t most_us = late ? schedule->end_us : aimed ? 300 * WORLD_MS : 2 * WORLD_SECOND;
+		node_open_later(&sim->nodes[i], world_between(world, 0, most_us));
 	}
-	world_after(world, world_between(world, 0, 8 * WORLD_SECOND), fire_trouble, sim, 0);
+	aim_start(sim);
+	world_after(world, world_between(world, 0, (aimed ? 2 : 8) * WORLD_SECOND), fire_trouble, sim, 0);
 	world_after(world, schedule->end_us, fire_calm, sim, 0);
 	world_after(world, 200 * WORLD_MS, fire_look, sim, 0);
 }

@@ -50,6 +50,7 @@ void schedule_opens(struct node *node);
 void schedule_cuts(struct node *node);
 /* A node hears nobody for a while, nor is it heard. */
 void schedule_isolate(struct sim *sim, unsigned index, uint64_t us);
+void schedule_isolate_later(struct sim *sim, unsigned index, uint64_t after_us, uint64_t us);
 /* All links and disks work again. */
 void schedule_heal(struct sim *sim);
 /* Within that time the leader is cut off or dies, if this life has such faults. */
@@ -59,11 +60,13 @@ void schedule_blow(struct sim *sim, uint64_t most_us);
 
 /* Lets a minority of the voters be away, now or soon. Returns whether it is so. */
 bool schedule_send_away(struct sim *sim);
+/* That member is the one that stays away. */
+void schedule_keep_away(struct node *node);
 void schedule_call_back(struct sim *sim);
 
 /* ---- schedule_clock.c ---- */
 
-/* Says what is to be looked at in this life, if clocks leap in it. */
+/* Says what is to be looked at in this life, if clocks leap in it; or lets them drift. */
 void schedule_clocks_start(struct sim *sim);
 /* A clock counts once it has been steady for so long. */
 void schedule_clocks_steady(struct sim *sim, uint64_t ms);

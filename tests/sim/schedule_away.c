@@ -31,7 +31,7 @@ static bool any_away(const struct sim *sim)
 	return false;
 }
 
-static void send_away(struct node *node)
+void schedule_keep_away(struct node *node)
 {
 	sim_count(node->sim, FAULT_AWAY);
 	world_trace(&node->sim->world, "%s is away", node->name);
@@ -80,7 +80,7 @@ static void fire_ambush(void *arg, uint64_t token)
 		schedule->deaf_until_us = sim->world.now_us + DEAF_US;
 		isolate(sim, schedule->deaf, true);
 	} else if (ahead > 1) {
-		send_away(candidate);
+		schedule_keep_away(candidate);
 	}
 	if (schedule->deaf_until_us != 0 && sim->world.now_us >= schedule->deaf_until_us) {
 		isolate(sim, schedule->deaf, false);
@@ -116,18 +116,20 @@ bool schedule_send_away(struct sim *sim)
 {
 	struct world *world = &sim->world;
 	unsigned voters = voters_of(sim), sent = 0;
+	if (any_away(sim))
+		return true;
 	/* Nobody may be on the way out: the majority would be another one. */
 	if (sim->trial.begun || !schedule_happens(sim, FAULT_AWAY) || sim->schedule.shrinks ||
 	    sim->schedule.damaged != 0 || voters < 3 || any_copied(sim))
 		return false;
-	if (world_chance(world, 400))
+	if (world_chance(world, 400) && !sim->aim.ended)
 		return ambush(sim);
 	unsigned count = (unsigned)world_between(world, 1, (voters - 1) / 2);
 	unsigned first = (unsigned)world_between(world, 0, sim->node_count - 1);
 	for (unsigned i = 0; i < sim->node_count && sent < count; i++) {
 		struct node *node = &sim->nodes[(first + i) % sim->node_count];
 		if (check_votes(node)) {
-			send_away(node);
+			schedule_keep_away(node);
 			sent++;
 		}
 	}

@@ -11,6 +11,17 @@
 #define SECOND_NS UINT64_C(1000000000)
 #define HOUR_NS (3600 * SECOND_NS)
 #define YEAR_NS (365 * 24 * HOUR_NS)
+#define DRIFT_MAX (NODE_TRUE_RATE / 20) /* a hundred times what NTP allows */
+
+/* Only in lives without leases and due times, whose checks go by true time. */
+static void let_drift(struct sim *sim, struct dice *dice)
+{
+	if (!schedule_happens(sim, FAULT_DRIFT) || schedule_happens(sim, FAULT_CLOCK) || sim->many)
+		return;
+	sim_count(sim, FAULT_DRIFT);
+	for (unsigned i = 0; i < sim->node_count; i++)
+		sim->nodes[i].rate = NODE_TRUE_RATE - DRIFT_MAX + dice_below(dice, 2 * DRIFT_MAX + 1);
+}
 
 void schedule_clocks_start(struct sim *sim)
 {
@@ -18,6 +29,7 @@ void schedule_clocks_start(struct sim *sim)
 	struct dice dice;
 	/* Of its own: lives without this are what they were. */
 	dice_init(&dice, sim->options.seed ^ 0xc10c);
+	let_drift(sim, &dice);
 	if (!schedule_happens(sim, FAULT_CLOCK))
 		return;
 	if (dice_below(&dice, 2) == 0 && features_on(sim, FEATURE_AGE)) {

@@ -192,6 +192,7 @@ static void look_after(struct node *node)
 	    !awaits_repair(node) && check_archive_whole(node) && !look_logs_lost(node->cluster)) {
 		world_trace(&sim->world, "%s is whole again", node->name);
 		sim->schedule.damaged &= ~(1u << node->index);
+		excuses_regain(sim, node->id);
 		/* A page that nothing has needed so far must not add to the next fault. */
 		memory_disk_unspoil(node->memory);
 		node->lossy = node->rotted = node->mixed = false;

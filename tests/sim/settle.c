@@ -116,7 +116,7 @@ static void fire(void *arg, uint64_t token)
 	}
 	if (settled && sim->stage == PROBE && probes_succeeded(sim)) {
 		check_finally(sim);
-		sim->over = !trial_start(sim);
+		sim->over = sim->aim.kind != AIM_NONE || !trial_start(sim);
 		return;
 	}
 	if (settled && sim->stage == PROBE && sim->world.now_us > sim->settle_by_us) {

@@ -18,6 +18,7 @@ static const char usage[] =
 	"usage: sim [OPTIONS] SEEDS [FIRST]\n"
 	"  --members N      clusters of N members; else the seed says\n"
 	"  --logs KIND      one, many, or many with keys: keys; else the seed says\n"
+	"  --aim WHEN       always or never: short lives that aim at crashes with damage; else one seed in three\n"
 	"  --coverage       fails unless each trial, each counted event and each pair of features has happened,\n"
 	"                   and each check has judged 90 % of its cases\n"
 	"  --faults A,B...  only these kinds of faults, or none\n"
@@ -89,6 +90,13 @@ static enum sim_logs logs_of(const char *text)
 	return strcmp(text, "one") == 0 ? SIM_ONE_LOG : SIM_MANY_LOGS;
 }
 
+static enum aim_choice aim_of(const char *text)
+{
+	if (strcmp(text, "always") != 0 && strcmp(text, "never") != 0)
+		refuse("not always or never: ", text);
+	return strcmp(text, "always") == 0 ? AIM_ALWAYS : AIM_NEVER;
+}
+
 static const char *value_of(int argc, char **argv, int *i)
 {
 	if (*i + 1 >= argc)
@@ -107,6 +115,8 @@ static void parse(struct arguments *arguments, int argc, char **argv)
 			runner->sim.members = (unsigned)number(value_of(argc, argv, &i));
 		else if (strcmp(argv[i], "--logs") == 0)
 			runner->sim.logs = logs_of(value_of(argc, argv, &i));
+		else if (strcmp(argv[i], "--aim") == 0)
+			runner->sim.aim = aim_of(value_of(argc, argv, &i));
 		else if (strcmp(argv[i], "--features") == 0)
 			runner->sim.features_off |= ~set_of(value_of(argc, argv, &i), features_name, NULL);
 		else if (strcmp(argv[i], "--coverage") == 0)
@@ -228,6 +238,14 @@ static const char *const event_names[SIM_EVENT_COUNT] = {[SIM_RAISED] = "raised"
                                                          [SIM_IDENTIFIED] = "identified",
                                                          [SIM_ID_REPEATED] = "id_repeated",
                                                          [SIM_ID_EXPIRED] = "id_expired",
+                                                         [SIM_AIMED] = "aimed",
+                                                         [SIM_PAST_MARK] = "past_mark",
+                                                         [SIM_LOST_WRITE] = "lost_write",
+                                                         [SIM_MISDIRECTED] = "misdirected",
+                                                         [SIM_PAIR_ROT] = "pair_rot",
+                                                         [SIM_BLACKOUT] = "blackout",
+                                                         [SIM_BLACKOUT_TORN] = "blackout_torn",
+                                                         [SIM_BLACKOUT_REUSED] = "blackout_reused",
                                                          [SIM_CAPPED] = "capped"};
 
 static void check_coverage(struct runner_result *result)

@@ -6,6 +6,7 @@
 #define CLOG_TESTS_SIM_SIM_H
 
 #include "tests/mutants/mutants.h"
+#include "tests/sim/aim.h"
 #include "tests/sim/check.h"
 #include "tests/sim/client.h"
 #include "tests/sim/configs.h"
@@ -106,6 +107,14 @@ enum sim_event {
 	SIM_IDENTIFIED,  /* an append with an id was committed */
 	SIM_ID_REPEATED, /* one was answered as a repeat */
 	SIM_ID_EXPIRED,  /* one was committed again, after its receipt had gone */
+	SIM_AIMED,       /* a life */
+	SIM_PAST_MARK,   /* a strike has damaged a member's last write */
+	SIM_LOST_WRITE,
+	SIM_MISDIRECTED,
+	SIM_PAIR_ROT,        /* two of three members had rot in different records, and the third stayed away */
+	SIM_BLACKOUT,        /* all members have lost power, and a minority stayed away */
+	SIM_BLACKOUT_TORN,   /* and it tore a frame */
+	SIM_BLACKOUT_REUSED, /* in a store that was reused */
 	SIM_EVENT_COUNT
 };
 
@@ -138,6 +147,7 @@ struct sim_options {
 	uint64_t skipped; /* bits 1 << enum sim_check */
 	unsigned members; /* 0: the seed says */
 	enum sim_logs logs;
+	enum aim_choice aim;
 	uint64_t features_off, features_forced; /* as FEATURE_BIT; the seed decides about the others */
 	bool traced;
 	const struct mutant *mutant; /* NULL: none */
@@ -169,6 +179,7 @@ struct sim {
 	struct producer producers[PRODUCER_COUNT_MAX];
 	struct ids_life ids;
 	struct schedule schedule;
+	struct aim aim;
 	struct trial trial;
 	struct goals goals;
 	struct check check;

@@ -176,15 +176,19 @@ static void a_full_disk_excuses_only_the_pass_that_it_has_urged(void **state)
 static void a_lost_disk_excuses_only_the_entries_that_it_had(void **state)
 {
 	static struct sim sim;
-	static struct check_entry entries[7];
+	static struct check_entry entries[7] = {[4].term = 2, [5].term = 1, [6].term = 1};
+	struct log_term terms[] = {{.last_entry = 6, .term = 1}};
 	sim.check.entries = entries;
 	sim.check.machine.members = (struct machine_members){.count = 1, .members = {{.id = 9, .role = SERVICE_VOTER}}};
-	excuses_lose(&(struct node){.sim = &sim, .id = 8}, 6);
-	excuses_lose(&(struct node){.sim = &sim, .id = 9}, 5);
+	excuses_lose(&(struct node){.sim = &sim, .id = 8, .durable_terms = terms, .durable_term_count = 1}, 6);
+	excuses_lose(&(struct node){.sim = &sim, .id = 9, .durable_terms = terms, .durable_term_count = 1}, 5);
 	assert_true(check_durable(&sim, 5, SHARE_COMMIT_DURABLE));
 	assert_false(check_durable(&sim, 6, SHARE_COMMIT_DURABLE));
 	assert_int_equal(sim.counts.shares.cases[SHARE_COMMIT_DURABLE], 2);
 	assert_int_equal(sim.counts.shares.judged[SHARE_COMMIT_DURABLE], 1);
+	assert_false(check_durable(&sim, 4, SHARE_COMMIT_DURABLE)); /* it had another entry there */
+	excuses_regain(&sim, 9);
+	assert_false(check_durable(&sim, 5, SHARE_COMMIT_DURABLE));
 	excuses_finish(&sim);
 }
 

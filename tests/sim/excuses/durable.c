@@ -1,20 +1,50 @@
-/* Whether an entry is on a majority of the disks. One that has lost it to a fault still counts. */
+/* Whether an entry is on a majority of the disks. A member that has lost it to a fault still counts, but only if it had
+ * that very entry, and only while it cannot do harm: it is gone, down, or on probation. */
+#include <stdlib.h>
+#include <string.h>
+
 #include "tests/sim/look.h"
 #include "tests/sim/sim.h"
 
 void excuses_lose(struct node *node, uint64_t entry)
 {
 	struct excuses *excuses = &node->sim->excuses;
+	const struct log_term *terms = node->durable_terms;
+	const size_t count = node_up(node) ? log_terms(look_log(node->cluster), &terms) : node->durable_term_count;
+	struct excuses_loss loss = {node->id, entry, world_allocate(NULL, (count + 1) * sizeof *terms), count};
+	if (count > 0)
+		memcpy(loss.terms, terms, count * sizeof *terms);
 	excuses->losses = world_allocate(excuses->losses, (excuses->loss_count + 1) * sizeof *excuses->losses);
-	excuses->losses[excuses->loss_count++] = (struct excuses_loss){node->id, entry};
+	excuses->losses[excuses->loss_count++] = loss;
+}
+
+void excuses_regain(struct sim *sim, uint64_t member)
+{
+	struct excuses *excuses = &sim->excuses;
+	for (size_t i = excuses->loss_count; i-- > 0;) {
+		if (member != 0 && excuses->losses[i].member != member)
+			continue;
+		free(excuses->losses[i].terms);
+		excuses->losses[i] = excuses->losses[--excuses->loss_count];
+	}
 }
 
 static bool is_lost(const struct sim *sim, uint64_t member, uint64_t entry)
 {
-	for (size_t i = 0; i < sim->excuses.loss_count; i++)
-		if (sim->excuses.losses[i].member == member && entry <= sim->excuses.losses[i].entry)
+	for (size_t i = 0; i < sim->excuses.loss_count; i++) {
+		const struct excuses_loss *loss = &sim->excuses.losses[i];
+		if (loss->member == member && entry <= loss->entry &&
+		    check_term_of(loss->terms, loss->term_count, entry) == sim->check.entries[entry].term)
 			return true;
+	}
 	return false;
+}
+
+/* A running member that is not on probation must still have the entry, although damage may hide its term. */
+static bool may_lack(const struct node *node, uint64_t entry)
+{
+	return node == NULL || !node_up(node) || look_probation(node->cluster) ||
+	       log_durable(look_log(node->cluster)) >= entry;
 }
 
 /* Whether a crash of everything would leave the entry on the member's disk. */
@@ -39,7 +69,7 @@ static bool majority(struct sim *sim, const struct service_member *members, size
 		if (members[i].role != SERVICE_VOTER)
 			continue;
 		const struct node *node = check_find(sim, members[i].id);
-		const bool lost = is_lost(sim, members[i].id, entry);
+		const bool lost = is_lost(sim, members[i].id, entry) && may_lack(node, entry);
 		voters++;
 		holders += lost || (node != NULL && holds(sim, node, entry));
 		*excused = *excused || lost;

@@ -430,6 +430,7 @@ void excuses_dies(struct node *node)
 
 void excuses_finish(struct sim *sim)
 {
+	excuses_regain(sim, 0);
 	free(sim->excuses.losses);
 	free(sim->excuses.shifts.rows);
 }

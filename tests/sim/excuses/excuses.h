@@ -54,6 +54,8 @@ enum excuses_urge {
 /* A member whose disk has lost entries, and the last one that it had. */
 struct excuses_loss {
 	uint64_t member, entry;
+	struct log_term *terms; /* of its log then */
+	size_t term_count;
 };
 
 /* What is noted of a member. */
@@ -111,6 +113,8 @@ void excuses_dies(struct node *node);
 void excuses_meets_outage(const struct node *node);
 /* Its disk is damaged or replaced, and may have lost the entries up to this one. */
 void excuses_lose(struct node *node, uint64_t entry);
+/* The member is whole again, which ends that excuse. 0 ends it for all. */
+void excuses_regain(struct sim *sim, uint64_t member);
 
 /* ---- Room ---- */
 

@@ -17,7 +17,7 @@ uint64_t shifts_true_ns(uint64_t us)
 /* A leader goes by its own clock, unless it has not noticed a step yet, or the majority's time is far from it. */
 static int64_t shift_of(struct node *node)
 {
-	const int64_t own_ns = (int64_t)node->time_shift_ns;
+	const int64_t own_ns = (int64_t)(node->door.time_ns(&node->door) - shifts_true_ns(node_now_us(node)));
 	const int64_t skew_ms = look_clock_skew_ms(node->cluster);
 	const int64_t ns = (skew_ms + (int64_t)node->door.now_ms(&node->door)) * MS_NS -
 	                   (int64_t)shifts_true_ns(node_now_us(node));
