@@ -203,7 +203,8 @@ class Clients(From040):
 
     def test_a_program_that_was_built_for_its_library_runs_with_either(self):
         source, printed, symbols = released.source(NUMBERS[OLD]), [], []
-        self.run_program(["cc", "-o", "example", source + "/docs/client_example.c", "-I", source + "/client/lib",
+        example, = glob.glob(source + "/*/client_example.c")  # in docs/ or examples/
+        self.run_program(["cc", "-o", "example", example, "-I", source + "/client/lib",
                           BUILDS[OLD] + "/client/lib/libclog.so.0"])
         for folder in BUILDS[OLD] + "/client/lib", BUILDS[NEW] + "/client/lib":
             self.start(NEW)

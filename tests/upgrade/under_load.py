@@ -190,7 +190,8 @@ class UnderLoad(Serving):
         for member in self.members:
             self.assert_same(read(member.path("jobs/stream")), b"".join(value for _, value in records), member.name)
         rest = self.run_program([program(OLD), "--server", self.servers(8400), "--log", "jobs", "read", "--reader",
-                                 "crew"], seconds=120).splitlines(keepends=True)
+                                 "crew"], seconds=120, quiet=False).splitlines(keepends=True)
+        self.assertRegex(self.complaint, r"\A(clog: warning: without --exec, .*\n)?\Z")  # since 0.7.0, if jobs are left
         self.assertEqual(self.done & set(rest), set())
         self.assertEqual(self.seen | set(rest), {value for _, value in records})
         print(f"{self.id()}: {count} records with keys, {len(self.done)} jobs acknowledged", flush=True)
@@ -223,4 +224,4 @@ class UnderLoad(Serving):
 
 
 if __name__ == "__main__":
-    versions.main("0.6.0")
+    versions.main("0.7.0")

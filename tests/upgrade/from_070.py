@@ -1,0 +1,184 @@
+"""What 0.7.0 has stored opens whole, its clients go on working, and members and mounts can go back: with append ids,
+`once/` and `buffered`.
+
+    from_070.py build/cmd/clogd
+"""
+
+import errno
+import os
+import signal
+
+import from_040
+import from_050
+import from_060
+import released
+import under_load
+import versions  # before the next ones: it puts tests/system on the path
+from from_060 import Formats  # noqa: F401
+from http_client import Door
+from member import mounts
+from old_mounts import KeptMount
+from once import write_once
+from users import outcome
+from versions import BUILDS, NEW, NUMBERS, OLD, program, read, until
+
+SESSION = from_050.SESSION + """
+    clog ids 1h; clog log create orders
+    for try in 1 2; do echo paid | clog --log orders append --id a --key k --header h=v; done
+    for try in 1 2; do printf 'packed\\nsent\\n' | clog --log orders append --lines --id b; done
+"""
+STATE = from_050.STATE + """
+    cat status/ids
+    clog --log orders read 0..2 --json
+"""
+# It appends one record with an id, and prints the offset and whether that was a repeat.
+ONCE_C = b"""
+#include <clog.h>
+#include <stdio.h>
+
+int main(int argc, char **argv)
+{
+    struct clog_log *log;
+    const struct clog_options options = {.servers = argv[1]};
+    const struct clog_bytes id = {"a", 1}, record = {"x", 1};
+    uint64_t offset;
+    int repeated;
+    if (clog_open(&log, &options, NULL) || clog_append_once(log, id, &record, NULL, 1, &offset, &repeated))
+        return 1;
+    printf("%d %d", (int)offset, repeated);
+    return 0;
+}
+"""
+
+
+class WithIds(from_050.Level5):
+    session, state_script = SESSION, STATE
+
+
+class Data(WithIds, from_050.Data):
+    def repeat(self, client):
+        """Repeats the session's appends with ids, and gives their offsets."""
+        return self.script(client, "echo paid | clog --log orders append --id a --key k --header h=v;"
+                                   "printf 'packed\\nsent\\n' | clog --log orders append --lines --id b").split()
+
+    def test_each_version_knows_the_ids_that_the_other_has_stored(self):
+        offsets = self.repeat(OLD)
+        for turn, version in enumerate((NEW, OLD, NEW)):
+            self.assertEqual(write_once(self.member.path(f"orders/once/{turn}"), b"more\n"), (3 + turn, False))
+            self.member.kill()
+            self.start(version)
+            self.assertEqual([self.repeat(OLD), self.repeat(NEW)], [offsets] * 2)
+            for earlier in range(turn + 1):
+                self.assertEqual(write_once(self.member.path(f"orders/once/{earlier}"), b"more\n"), (3 + earlier, True))
+        self.assertEqual(self.shell("cat mnt/status/ids mnt/orders/stream"),
+                         b"1h\npaid\npacked\nsent\n" + b"more\n" * 3)
+
+
+class Clients(WithIds, from_060.Clients):
+    def test_each_clog_mount_has_buffered_and_once_at_the_other_versions_member(self):
+        for client, member in (OLD, NEW), (NEW, OLD):
+            self.start(member)
+            self.script(member, "clog ids on")
+            far = f"{self.member.folder}/far-{client}"
+            mount = self.spawn([program(client), "--server", from_040.SERVER, "mount", far])
+            until(lambda: mounts(far), 60, "clog has mounted")
+            self.shell(f"seq 2 >> {far}/log/buffered")
+            self.assertEqual([write_once(far + "/log/once/a", b"x\n") for _ in range(2)], [(2, False), (2, True)])
+            self.assertEqual(read(self.member.path("log/stream")), b"1\n2\nx\n")
+            mount.terminate()
+            self.assertEqual(mount.wait(60), 0)
+            self.wipe()
+
+    def test_a_program_repeats_an_append_with_the_other_library(self):
+        self.start(NEW)
+        self.script(NEW, "clog ids on")
+        self.run_program(["cc", "-o", "once", "-I", released.source(NUMBERS[OLD]) + "/client/lib",
+                          "-xc", "-", "-xnone", BUILDS[OLD] + "/client/lib/libclog.so.0"], feed=ONCE_C)
+        printed = [self.run_program(["./once", from_040.SERVER], env={"LD_LIBRARY_PATH": BUILDS[one] + "/client/lib"})
+                   for one in (OLD, NEW, OLD)]
+        self.assertEqual(printed, [b"0 0", b"0 1", b"0 1"])
+
+
+class HandOvers(from_060.HandOvers):
+    test_a_members_buffered_goes_back_as_lines = None
+
+    def assert_buffered_and_once_go_both_ways(self, mount, change):
+        """Each version opens files, and the other one goes on with them."""
+        self.script(OLD, "clog ids on")
+        until(lambda: read(mount + "/status/ids") == b"5m\n", what="the mount knows that ids are on")
+        for version in NEW, OLD:
+            log = f"{mount}/{version}"
+            os.mkdir(log)
+            buffered, written, unwritten = (self.enterContext(open(f"{log}/{name}", mode, buffering=0)) for name, mode
+                                            in (("buffered", "ab"), ("once/a", "w+b"), ("once/b", "w+b")))
+            written.write(b"a\n")
+            buffered.write(b"one\ntw")
+            change(version)
+            self.assertEqual((written.read(), outcome(written.write, b"more\n")), (b"0\n", errno.EPERM))
+            buffered.write(b"o\nthree")
+            os.fsync(buffered.fileno())
+            unwritten.write(b"b\n")
+            self.assertEqual((unwritten.read(), write_once(log + "/once/a", b"a\n")), (b"4\n", (0, True)))
+            self.assertEqual(read(self.member.path(version, "stream")), b"a\none\ntwo\nthree\nb\n")
+
+    def test_a_members_buffered_and_once_go_both_ways(self):
+        self.start(OLD)
+        self.assert_buffered_and_once_go_both_ways(self.mount, self.change)
+
+    def test_a_clog_mounts_buffered_and_once_go_both_ways(self):
+        def change(version):
+            times = far.told().count("event=mount_continued")
+            far.put(program(version))
+            far.process.send_signal(signal.SIGUSR2)
+            self.assert_told(far, "event=mount_continued", times + 1)
+
+        self.start(OLD)
+        far = KeptMount(from_040.SERVER, program(OLD))
+        self.members.append(far)
+        far.launch()
+        until(lambda: mounts(far.mount) and "applied" in far.keeper.kept, 60, "clog has mounted")
+        self.assert_buffered_and_once_go_both_ways(far.mount, change)
+
+
+class Mixed(under_load.Serving):
+    count = 2
+    test_fencing_tokens_rise_with_any_client_and_leader = \
+        from_060.Mixed.test_fencing_tokens_rise_with_any_client_and_leader
+
+    def add_member(self, number, *more):
+        return super().add_member(number, "--http", f"{self.net}.{number}:7480", *more)
+
+    def post(self, member, name):
+        """Gives the offset, and whether it was a repeat."""
+        answer = Door(self.servers(7480, [member])).post("/v1/records", b"x\n", Idempotency_Key=name)
+        self.assertEqual((answer.status, answer.headers.get("clog-id-window")), (201, "300"), answer.body)
+        return answer.json["offset"], answer.headers.get("clog-repeated") == "true"
+
+    def test_a_repeat_is_recognized_through_any_member_and_leader(self):
+        self.shell("echo 5m > mnt/status/ids")
+        self.hand_over(self.members[1], NEW)
+        for turn, leader in enumerate((*self.members, self.member)):
+            self.let_lead(leader)
+            self.assertEqual(self.post(self.members[1 - turn % 2], str(turn)), (turn, False))
+            for member in self.members:
+                self.assertEqual([self.post(member, str(earlier)) for earlier in range(turn + 1)],
+                                 [(earlier, True) for earlier in range(turn + 1)])
+        self.assertEqual(self.next(), 3)
+
+    def test_buffered_lines_arrive_once_while_the_versions_take_turns_to_lead(self):
+        self.hand_over(self.members[1], NEW)
+        files = {one.name: self.enterContext(open(one.path("log/buffered"), "ab", buffering=0)) for one in self.members}
+        for turn, leader in enumerate((self.members[1], self.member, self.members[1])):
+            for name, file in files.items():
+                file.write(f"{name} {turn}\n".encode())
+            self.let_lead(leader)
+        for file in files.values():
+            os.fsync(file.fileno())
+        lines = read(self.member.path("log/stream")).decode().splitlines()
+        self.assertEqual(sorted(lines, key=lambda line: line.split()[0]),
+                         [f"{name} {turn}" for name in files for turn in range(3)])
+
+
+if __name__ == "__main__":
+    os.environ["CLOG_TEST_SEGMENT_MIB"] = "2"
+    versions.main("0.7.0")
