@@ -2,6 +2,7 @@
 counts. (What it counts of a process is no use: to touch a large page of the page cache counts as writing all of it.)"""
 
 import contextlib
+import errno
 import os
 import subprocess
 import tempfile
@@ -13,6 +14,45 @@ from members import cluster, program, say, until
 IMAGE_SIZE = 16 << 30
 QUIET_S = 0.5
 SECTOR_SIZE = 512
+ZEROS = bytes(4 << 20)
+# The options of mkfs that leave the image written, and the kernel nothing to initialize later. The first set that it
+# accepts is used: assume_storage_prezeroed needs e2fsprogs 1.47.
+MKFS_OPTIONS = {"ext4": (("-E", "nodiscard,assume_storage_prezeroed=1"),
+                         ("-E", "nodiscard,lazy_itable_init=0,lazy_journal_init=0")),
+                "xfs": (("-K",),)}
+
+
+def fill_holes(path: str) -> None:
+    """Writes zeros into a file's holes, and into the blocks that are allocated but unwritten."""
+    with open(path, "r+b", buffering=0) as file:
+        fd, size, position = file.fileno(), os.path.getsize(path), 0
+        os.fsync(fd)
+        os.posix_fadvise(fd, 0, 0, os.POSIX_FADV_DONTNEED)  # a cached page would hide a hole
+        while position < size and (position := os.lseek(fd, position, os.SEEK_HOLE)) < size:
+            try:
+                end = os.lseek(fd, position, os.SEEK_DATA)
+            except OSError as error:
+                if error.errno != errno.ENXIO:
+                    raise
+                end = size
+            while position < end:
+                position += os.pwrite(fd, ZEROS[:end - position], position)
+        os.fsync(fd)
+        os.posix_fadvise(fd, 0, 0, os.POSIX_FADV_DONTNEED)
+
+
+def make_image(path: str, filesystem: str) -> None:
+    """Every block of it is written. Otherwise a sync would also have to allocate blocks of the image, which slows
+    whichever program comes to them first."""
+    say("truncate", "-s", IMAGE_SIZE, path)
+    fill_holes(path)
+    for options in MKFS_OPTIONS[filesystem]:
+        made = subprocess.run(["mkfs." + filesystem, "-q", *options, path], capture_output=True, text=True, check=False)
+        if made.returncode == 0:
+            break
+    else:
+        raise RuntimeError(f"mkfs.{filesystem} failed: {made.stderr}")
+    fill_holes(path)  # mkfs clears some ranges, such as XFS's journal, by marking them as unwritten
 
 
 @contextlib.contextmanager
@@ -21,9 +61,7 @@ def disk_of_its_own(filesystem="ext4"):
     with tempfile.TemporaryDirectory(prefix="clog-bench.") as folder:
         mount = folder + "/disk"
         os.mkdir(mount)
-        say("truncate", "-s", IMAGE_SIZE, folder + "/image")
-        eager = ("-E", "lazy_itable_init=0,lazy_journal_init=0") if filesystem == "ext4" else ()
-        say("mkfs." + filesystem, "-q", *eager, folder + "/image")
+        make_image(folder + "/image", filesystem)
         say("mount", "-o", "loop", folder + "/image", mount)
         before, tempfile.tempdir = tempfile.tempdir, mount
         try:
