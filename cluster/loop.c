@@ -302,10 +302,13 @@ static size_t say_lone_seeds(void *arg, const char *const **seeds)
 	return cluster_alone(cluster) ? cluster->members.seed_count : 0;
 }
 
-static void on_twin(void *arg, const char *address)
+static void on_twin(void *arg, const struct wire_hello *welcome)
 {
 	struct cluster_loop *loop = arg;
-	twin_refused(loop->host.cluster, address);
+	if (welcome->twin[0] != '\0')
+		twin_refused(loop->host.cluster, welcome->twin);
+	else
+		twin_contested(loop->host.cluster, welcome->name, welcome->contested);
 	if (loop->host.cluster->members.twin.shut_out)
 		transport_withdraw(loop->transport);
 }

@@ -50,7 +50,7 @@ cluster_sources = files(
   'session/epoch.c', 'session/rows.c', 'session/session.c',
   'storage/collect.c', 'storage/reclaim.c', 'storage/refill.c', 'storage/room.c', 'storage/scrub.c',
   'transport/greet.c', 'transport/link.c', 'transport/listen.c', 'transport/notice.c', 'transport/report.c', 'transport/stray.c',
-  'transport/transport.c', 'transport/wire.c', 'transport/wire_reader.c')
+  'transport/challenge.c', 'transport/transport.c', 'transport/wire.c', 'transport/wire_reader.c')
 cluster_needs = [error_dep, hash_dep, log_dep, service_dep, observe_dep, trace_dep, proto_dep, tls_dep, channel_dep, turn_dep, raft_dep, uv_dep,
   dependency('libsodium')]
 

@@ -198,6 +198,20 @@ static bool has_own_trouble(const struct service_state *state)
 	return state->no_server != NULL || (state->behind && state->leader != 0) || state->certificate_of_mount;
 }
 
+/* These go with any state, and change neither its name nor readiness. */
+static void add_remarks(struct service_health *health, const struct service_state *state)
+{
+	size_t size = strlen(health->text);
+	if (state->contested_at != NULL && strcmp(health->name, "ok") != 0 && strcmp(health->name, "duplicate") != 0)
+		snprintf(health->text + size, sizeof health->text - size,
+		         "; waiting for member '%s' to close an earlier clogd's connection; if this lasts, check the "
+		         "network, and that no other clogd runs as this member",
+		         state->contested_at);
+	size = strlen(health->text);
+	if (state->leader == 0 || state->behind)
+		snprintf(health->text + size, sizeof health->text - size, "; reads may be stale");
+}
+
 void service_health(const struct service_state *state, struct service_health *health)
 {
 	/* A client without trouble of its own takes its server's word, which covers states that it cannot derive. Older
@@ -247,8 +261,6 @@ void service_health(const struct service_state *state, struct service_health *he
 		    conditions[state->weak_condition].other);
 	else
 		say_warning(health, state);
-	if (state->failure == 0 && !state->removed && !is_servers && (state->leader == 0 || state->behind)) {
-		const size_t size = strlen(health->text);
-		snprintf(health->text + size, sizeof health->text - size, "; reads may be stale");
-	}
+	if (state->failure == 0 && !state->removed && !is_servers)
+		add_remarks(health, state);
 }

@@ -68,6 +68,8 @@ struct service_state {
 	/* HOST:PORT of another process that runs as this member, on a copy of its data folder; empty or NULL: there is none.
 	 * Borrowed until the loop goes on. */
 	const char *duplicate;
+	/* The member that refuses this one until an earlier process's connection ends, borrowed likewise; or NULL. */
+	const char *contested_at;
 	/* Of a client that reaches no server: why the last attempt failed, borrowed likewise. Else NULL. */
 	const char *no_server;
 	bool full;                        /* records find no room on the disk: here, or at a majority */

@@ -165,6 +165,12 @@ enum channel_delivery {
 
 /* How the written bytes get on, by what TCP knows. It costs two system calls at most. */
 enum channel_delivery channel_delivery(const struct channel *channel);
+/* Whether the other machine has acknowledged all that was written. It never does for a socket that was closed there. */
+bool channel_is_acknowledged(const struct channel *channel);
+/* Whether this machine still has data to send to the same address and port from an *orphan*: a socket that was closed,
+ * as by the end of its process. False if the kernel does not tell. The kernel walks all its TCP sockets for this, so
+ * call it rarely. */
+bool channel_has_orphan(const struct channel *channel);
 
 /* ---- Addresses ---- */
 

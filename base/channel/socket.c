@@ -65,6 +65,12 @@ enum channel_delivery channel_delivery(const struct channel *channel)
 	return backlog * info.tcpi_rtt >= window * CHANNEL_SLOW_MS * 1000 ? CHANNEL_SLOW : CHANNEL_PROMPT;
 }
 
+bool channel_is_acknowledged(const struct channel *channel)
+{
+	int queued;
+	return channel_backlog(channel) == 0 && ioctl(channel_socket(channel), SIOCOUTQ, &queued) == 0 && queued == 0;
+}
+
 void channel_fit(struct channel *channel)
 {
 	struct tcp_info info;

@@ -54,6 +54,7 @@ void members_state(const struct cluster *cluster, struct service_state *state)
 	                                .probation = probation_on(cluster),
 	                                .condition = progress_condition(cluster),
 	                                .duplicate = twin_address(cluster),
+	                                .contested_at = twin_waits_for(cluster),
 	                                .full = !room_for_records(cluster, LARGEST_SIZE) ||
 	                                        (cluster->role == CORE_LEADER && members_full(cluster)),
 	                                .removed = cluster->members.removed,

@@ -2,6 +2,7 @@
 
 #include "base/observe/observe.h"
 
+#include <stdio.h>
 #include <string.h>
 
 #define TWIN_MS 5000u        /* a duplicate of this member counts as gone after this long without a report */
@@ -12,7 +13,7 @@ static bool is_recent(const struct cluster *cluster, uint64_t at_ms)
 	return at_ms != 0 && cluster_now(cluster) - at_ms < TWIN_MS;
 }
 
-void twin_told(struct cluster *cluster, const char *address, size_t size)
+static void note(struct cluster *cluster, const char *address, size_t size)
 {
 	struct twin_seen *twin = &cluster->members.twin;
 	uint64_t now_ms = cluster_now(cluster);
@@ -32,11 +33,21 @@ void twin_told(struct cluster *cluster, const char *address, size_t size)
 	              OBSERVE_TEXT("address", twin->address));
 }
 
+void twin_told(struct cluster *cluster, const char *address, size_t size)
+{
+	const char *const own = cluster_address(cluster);
+	/* An older peer that made this process wait has taken it for a duplicate of its previous run. */
+	const bool means_self = is_recent(cluster, cluster->members.twin.contested_ms) && size > 0 &&
+	                        strlen(own) == size && memcmp(own, address, size) == 0;
+	if (!means_self)
+		note(cluster, address, size);
+}
+
 void twin_refused(struct cluster *cluster, const char *address)
 {
 	struct twin_seen *twin = &cluster->members.twin;
 	const uint64_t now_ms = cluster_now(cluster);
-	twin_told(cluster, address, strlen(address));
+	note(cluster, address, strlen(address));
 	if (!is_recent(cluster, twin->refused_ms))
 		twin->first_refused_ms = now_ms;
 	twin->refused_ms = now_ms;
@@ -46,6 +57,23 @@ void twin_refused(struct cluster *cluster, const char *address)
 	twin->shut_out = true;
 	observe_event(OBSERVE_ERROR, "duplicate_shut_out", OBSERVE_TEXT("name", cluster->identity.name),
 	              OBSERVE_TEXT("address", twin->address));
+}
+
+void twin_contested(struct cluster *cluster, const char *name, bool waits)
+{
+	struct twin_seen *twin = &cluster->members.twin;
+	if (waits) {
+		twin->contested_ms = cluster_now(cluster);
+		snprintf(twin->waits_for, sizeof twin->waits_for, "%s", name);
+	} else if (strcmp(twin->waits_for, name) == 0) {
+		twin->waits_for[0] = '\0';
+	}
+}
+
+const char *twin_waits_for(const struct cluster *cluster)
+{
+	const struct twin_seen *twin = &cluster->members.twin;
+	return twin->waits_for[0] != '\0' && is_recent(cluster, twin->contested_ms) ? twin->waits_for : NULL;
 }
 
 const char *twin_address(const struct cluster *cluster)

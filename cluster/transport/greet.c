@@ -12,7 +12,8 @@
  * 6. `wanted` is this member or 0.
  * 7. No other member has this id under another name.
  * 8. No process with another `run` has sent a message as this member within TRANSPORT_TWIN_MS. A process that runs on a
- *    copy of the data folder gives way to one that does not.
+ *    copy of the data folder gives way to one that does not. The refusal names a duplicate only once the other process
+ *    is known to live (challenge.c).
  *
  * An unknown member with a valid certificate passes, since it may want to join. The dialling member checks the Welcome
  * likewise (link.c). A new connection of a member replaces its earlier one of the same kind. */
@@ -137,26 +138,32 @@ const char *transport_twin(const struct transport *transport, uint64_t member)
 	return NULL;
 }
 
-/* Whether another process is here as the same member, and was heard lately: who came first stays, but for one that runs on a
- * copy of the data folder. */
-static bool is_twin(struct guest *guest, const struct wire_hello *hello, struct wire_hello *welcome)
+/* Refuses the hello if another process is here as the same member, and was heard lately. The first one stays, unless it
+ * runs on a copy of the data folder. Only a process that is known to live is reported as a duplicate. */
+static void refuse_twin(struct guest *guest, const struct wire_hello *hello, struct wire_hello *welcome)
 {
 	struct transport *transport = guest->transport;
-	uint64_t now_ms = transport_now(transport);
-	for (const struct guest *other = transport->guests; other != NULL; other = other->next) {
+	const uint64_t now_ms = transport_now(transport), first = challenge_greeted(guest, hello);
+	for (struct guest *other = transport->guests; other != NULL; other = other->next) {
 		bool same = other == guest || other->member != hello->member || other->run == hello->run;
 		if (same || other->run == 0 || hello->run == 0 || now_ms - other->heard_ms >= TRANSPORT_TWIN_MS ||
 		    (other->copy && !hello->copy))
 			continue;
+		welcome->contested = !challenge_outlived(other, first);
+		if (welcome->contested) {
+			snprintf(welcome->refused, sizeof welcome->refused,
+			         "'%.63s' is still connected from %.200s; checking whether that clogd has ended",
+			         hello->name, other->address);
+			continue;
+		}
 		note_twin(transport, hello->member, hello->address);
 		snprintf(welcome->twin, sizeof welcome->twin, "%s", other->address);
 		snprintf(welcome->refused, sizeof welcome->refused,
 		         "'%.63s' is already connected from %.200s: two clogd processes are running on copies of one "
 		         "data folder",
 		         hello->name, other->address);
-		return true;
+		return;
 	}
-	return false;
 }
 
 /* The same member has come anew: what it said on the connection before is over. */
@@ -194,7 +201,7 @@ static int greet(struct guest *guest, const void *header, size_t header_size, si
 			         "itself, or one data folder is a copy of the other",
 			         welcome.name);
 		else if (!is_refused(guest, &hello, &welcome, welcome.refused))
-			is_twin(guest, &hello, &welcome);
+			refuse_twin(guest, &hello, &welcome);
 	}
 	channel_write(guest->channel, head, wire_encode_welcome(&welcome, head));
 	if (welcome.refused[0] != '\0') {
@@ -233,6 +240,10 @@ static int take_unit(void *arg, const void *header, size_t header_size, const vo
 	if (guest->member == 0)
 		return greet(guest, header, header_size, data_size);
 	int rc = wire_decode_message(header, header_size, &message);
+	if (rc != 0 && wire_is_answer(header, header_size)) {
+		challenge_answered(guest);
+		return 0;
+	}
 	if (rc != 0)
 		return wire_is_report(header, header_size) ? service_mount_add_report(&guest->report, data, data_size)
 		                                           : rc;

@@ -80,6 +80,9 @@ static void take_open(struct link *link, const struct wire_hello *welcome)
 {
 	link->state = LINK_OPEN;
 	link->backoff_ms = 0;
+	if (link->contested)
+		link->transport->ops->twin(link->transport->arg, welcome);
+	link->contested = false;
 	link->takes_reports = welcome->takes_reports && link->member != 0;
 	link->reported_changes = link->report_ms = 0;
 	report_send(link);
@@ -91,6 +94,21 @@ static void take_open(struct link *link, const struct wire_hello *welcome)
 	observe_event(OBSERVE_INFO, "peer_connected", OBSERVE_NUMBER("member", welcome->member),
 	              OBSERVE_TEXT("name", welcome->name), OBSERVE_TEXT("address", link->address));
 	channel_tell_drained(link->channel);
+}
+
+/* Tells the member of a refusal for another process. An older member reports a duplicate whenever bytes arrive. That is
+ * no evidence while this machine is still sending it the bytes of a closed socket, as after a restart. */
+static void tell_twin(struct link *link, struct wire_hello *welcome)
+{
+	if (welcome->twin[0] != '\0' && channel_has_orphan(link->channel)) {
+		welcome->twin[0] = '\0';
+		welcome->contested = true;
+		snprintf(welcome->refused, sizeof welcome->refused,
+		         "it is still receiving data that an earlier process on this machine has sent");
+	}
+	link->contested |= welcome->contested;
+	if (welcome->twin[0] != '\0' || welcome->contested)
+		link->transport->ops->twin(link->transport->arg, welcome);
 }
 
 static int take_welcome(void *arg, const void *header, size_t header_size, const void *data, size_t data_size)
@@ -108,8 +126,7 @@ static int take_welcome(void *arg, const void *header, size_t header_size, const
 		return WIRE_CLOSING;
 	}
 	transport_self(link->transport, &self);
-	if (welcome.twin[0] != '\0')
-		link->transport->ops->twin(link->transport->arg, welcome.twin);
+	tell_twin(link, &welcome);
 	if (welcome.refused[0] != '\0')
 		snprintf(sentence, sizeof sentence, "refused by the other member: %s", welcome.refused);
 	else if (rc == -EPROTONOSUPPORT)
@@ -151,7 +168,9 @@ static void on_bytes(void *arg, const void *data, size_t size)
 {
 	struct link *link = arg;
 	int rc = wire_reader_take(&link->reader, data, size, take_welcome, link);
-	if (rc != 0 && rc != WIRE_CLOSING)
+	if (rc == 0)
+		challenge_answer(link);
+	else if (rc != WIRE_CLOSING)
 		fail(link, "protocol error: the peer sent invalid data");
 }
 

@@ -16,6 +16,7 @@ void transport_self(struct transport *transport, struct wire_hello *hello)
 	*hello = (struct wire_hello){.version = WIRE_VERSION, .level = WIRE_LEVEL, .release = CLOG_VERSION};
 	transport->ops->self(transport->arg, hello);
 	hello->run = transport->run;
+	hello->answers = true;
 	memcpy(hello->address, transport->address, sizeof hello->address);
 	memcpy(hello->rpc_address, transport->rpc_address, sizeof hello->rpc_address);
 	memcpy(hello->kafka_address, transport->kafka_address, sizeof hello->kafka_address);

@@ -5,7 +5,8 @@
  *   transport.c  its life, and certificates      link.c    connections that were dialled
  *   notice.c     events, no more than are useful greet.c   connections that came, and who may stay
  *   listen.c     where it listens               stray.c   whether the join list is another cluster
- *   report.c     tells the others of mounts that cannot lock for the cluster */
+ *   report.c     tells the others of mounts that cannot lock for the cluster
+ *   challenge.c  whether two processes that connect as one member are both alive */
 #ifndef CLOG_CLUSTER_TRANSPORT_TRANSPORT_H
 #define CLOG_CLUSTER_TRANSPORT_TRANSPORT_H
 
@@ -44,8 +45,10 @@ struct transport_ops {
 	void (*arriving)(void *arg, const struct message *message);
 	/* The way to a member, which was busy or not there, is free. */
 	void (*writable)(void *arg, uint64_t member);
-	/* Another process, which listens there, is connected to others as this member. */
-	void (*twin)(void *arg, const char *address);
+	/* A member has refused this process for another one that is connected as this member. That one lives and listens
+	 * at `welcome->twin`, or else it may have ended, and the welcome is `contested`. A welcome with neither ends
+	 * such a wait: the member has admitted this process. */
+	void (*twin)(void *arg, const struct wire_hello *welcome);
 };
 
 struct transport_options {

@@ -34,13 +34,34 @@ struct link {
 	size_t early_size;
 	bool only_asks;   /* for stray.c: it greets each of its addresses once, reports no failure, and never opens */
 	unsigned answers; /* that it has got so */
+	bool contested;   /* it was refused for a process that may have ended, and has not opened since */
 	bool takes_reports;        /* the other member accepts reports of mounts */
 	uint64_t reported_changes; /* service_mounts_changes at the last report */
 	uint64_t report_ms;        /* the earliest time for the next report */
 };
 
-/* A connection that came. It only receives, so the kernel acknowledges each segment at once. That must stay so: a
- * forwarder with Nagle's algorithm holds the next message back until then. */
+/* What a guest has shown of its process's life. A moment is a value of `struct runs`' clock. */
+struct challenge {
+	bool answers;    /* the process answers challenges */
+	size_t count;    /* of the challenges that were sent */
+	uint64_t asked;  /* the moment of the challenge that is open; 0: none is */
+	uint64_t proven; /* the latest moment at which the process is known to have lived */
+};
+
+#define RUNS_MAX 64U
+
+/* The processes that have greeted lately. */
+struct runs {
+	uint64_t clock; /* counts greetings and challenges, which puts them in order */
+	size_t count;   /* of all that were ever noted; a new one replaces the oldest */
+	struct run {
+		uint64_t id;
+		uint64_t first; /* the moment of its first greeting */
+	} seen[RUNS_MAX];
+};
+
+/* A connection that came. But for a rare challenge it only receives, so the kernel acknowledges each segment at once.
+ * That must stay so: a forwarder with Nagle's algorithm holds the next message back until then. */
 struct guest {
 	struct guest *next; /* older */
 	struct transport *transport;
@@ -59,6 +80,7 @@ struct guest {
 	char release[SERVICE_VERSION_SIZE];
 	char from[CHANNEL_ADDRESS_SIZE];
 	struct service_mount report; /* its latest report of mounts */
+	struct challenge challenge;
 };
 
 /* A process that was kept out. */
@@ -110,6 +132,7 @@ struct transport {
 	size_t guest_count;
 	uint64_t run; /* of this process */
 	struct twin twins[SERVICE_MEMBERS_MAX];
+	struct runs runs;
 	struct stray stray;
 	struct notice notices[NOTICES_MAX];
 	unsigned open_handles; /* whose close callback has not run */
@@ -156,6 +179,17 @@ void links_close(struct transport *transport);
 
 /* Sends the report on an open link, if one is due. */
 void report_send(struct link *link);
+
+/* ---- challenge.c ---- */
+
+/* Notes a guest's greeting. Returns the moment at which its process first greeted. */
+uint64_t challenge_greeted(struct guest *guest, const struct wire_hello *hello);
+/* Whether the guest's process is known to have lived after that moment. Challenges it unless a challenge is open. */
+bool challenge_outlived(struct guest *guest, uint64_t moment);
+/* Handles a guest's answer. */
+void challenge_answered(struct guest *guest);
+/* Answers the challenge that has come on a link, if one has. */
+void challenge_answer(struct link *link);
 
 /* ---- stray.c ---- */
 

@@ -64,6 +64,7 @@ size_t wire_encode_hello(const struct wire_hello *hello, unsigned char head[WIRE
 	body.wanted = hello->wanted;
 	body.run = hello->run;
 	body.copy = hello->copy;
+	body.answers = hello->answers;
 	body.level = hello->level;
 	body.release = (char *)hello->release;
 	return pack(&body.base, 0, head);
@@ -80,6 +81,7 @@ size_t wire_encode_welcome(const struct wire_hello *welcome, unsigned char head[
 	body.refused = (char *)welcome->refused;
 	body.twin = (char *)welcome->twin;
 	body.takes_reports = welcome->takes_reports;
+	body.contested = welcome->contested;
 	return pack(&body.base, 0, head);
 }
 
@@ -111,6 +113,7 @@ int wire_decode_hello(const void *header, size_t size, struct wire_hello *hello)
 	hello->wanted = body->wanted;
 	hello->run = body->run;
 	hello->copy = body->copy;
+	hello->answers = body->answers;
 	hello->level = body->level;
 	service_version_copy(hello->release, body->release);
 	bool right = take_text(hello->cluster_name, sizeof hello->cluster_name, body->cluster_name) &&
@@ -137,6 +140,7 @@ int wire_decode_welcome(const void *header, size_t size, struct wire_hello *welc
 	welcome->cluster = body->cluster;
 	welcome->member = body->member;
 	welcome->takes_reports = body->takes_reports;
+	welcome->contested = body->contested;
 	bool right = take_text(welcome->cluster_name, sizeof welcome->cluster_name, body->cluster_name) &&
 	             take_text(welcome->name, sizeof welcome->name, body->name);
 	if (welcome->refused[0] == '\0')
@@ -159,6 +163,28 @@ bool wire_is_report(const void *header, size_t size)
 	struct arena arena;
 	const Peer__Header *body = unpack(&peer__header__descriptor, &arena, header, size);
 	return body != NULL && body->is_report;
+}
+
+/* ---- Challenges ---- */
+
+unsigned char wire_challenge(size_t number)
+{
+	const uint32_t header_size = WIRE_HEAD_SIZE_MAX - 8;
+	return number < sizeof header_size ? (unsigned char)(header_size >> 8 * number) : 0;
+}
+
+size_t wire_encode_answer(unsigned char head[WIRE_HEAD_SIZE_MAX])
+{
+	Peer__Header header = PEER__HEADER__INIT;
+	header.is_answer = true;
+	return pack(&header.base, 0, head);
+}
+
+bool wire_is_answer(const void *header, size_t size)
+{
+	struct arena arena;
+	const Peer__Header *body = unpack(&peer__header__descriptor, &arena, header, size);
+	return body != NULL && body->is_answer;
 }
 
 /* ---- Messages ---- */

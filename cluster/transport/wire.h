@@ -12,6 +12,7 @@
 #define WIRE_LEVEL CATALOG_LEVEL_MAX /* of entries that this version understands; 0 had no recovery */
 #define WIRE_HEAD_SIZE_MAX 1024u  /* bytes of the sizes and the header */
 #define WIRE_REFUSAL_SIZE 384u    /* bytes of the sentence, its NUL included */
+#define WIRE_CHALLENGES_MAX (WIRE_HEAD_SIZE_MAX - 1) /* on one connection, for a member that does not answer them */
 #define WIRE_KEEP_SIZE (2u << 20) /* bytes that a reader keeps for the next unit */
 
 struct wire_hello {
@@ -26,10 +27,12 @@ struct wire_hello {
 	uint64_t wanted;                        /* of a hello: whom it wants to speak to; 0: whoever is there */
 	uint64_t run; /* of a hello: random, drawn when the process started; 0: it does not say */
 	bool copy;    /* of a hello: the sender runs on a copy of its data folder */
+	bool answers; /* of a hello: the sender answers challenges */
 	uint32_t level; /* of a hello: the sender's WIRE_LEVEL */
 	char release[SERVICE_VERSION_SIZE]; /* of a hello: the sender's version of clog; empty before 0.4.0 */
 	uint32_t needed_level; /* of this member's own, and not sent: the level that its cluster was raised to, or 0 */
 	bool takes_reports;    /* of a welcome: the sender accepts units of wire_encode_report */
+	bool contested;        /* of a welcome: refused for another process of this member, which may have ended */
 	char refused[WIRE_REFUSAL_SIZE]; /* of a welcome: why not; empty: welcome */
 	char twin[SERVICE_ADDRESS_SIZE]; /* of a welcome: where another process listens that is here as the same member */
 };
@@ -41,6 +44,11 @@ size_t wire_encode_welcome(const struct wire_hello *welcome, unsigned char head[
 size_t wire_encode_message(const struct message *message, unsigned char head[WIRE_HEAD_SIZE_MAX]);
 /* The same for a report of mounts (report.c), whose `size` bytes follow. */
 size_t wire_encode_report(size_t size, unsigned char head[WIRE_HEAD_SIZE_MAX]);
+/* The same for the answer to a challenge (challenge.c), which has no data. */
+size_t wire_encode_answer(unsigned char head[WIRE_HEAD_SIZE_MAX]);
+/* The byte that is a connection's challenge of this number, from 0. The first WIRE_CHALLENGES_MAX together are an
+ * unfinished unit, so a member that does not know challenges only keeps them. */
+unsigned char wire_challenge(size_t number);
 
 /* Decode a header. -EBADMSG for what is none: not protobuf, a text that is too long or no name, a body that does not fit
  * the type. -EPROTONOSUPPORT for a hello or welcome of another version: of that, nothing but the version, and a welcome's
@@ -50,6 +58,8 @@ int wire_decode_welcome(const void *header, size_t size, struct wire_hello *welc
 int wire_decode_message(const void *header, size_t size, struct message *message);
 /* Whether a header that is no message's begins a report. */
 bool wire_is_report(const void *header, size_t size);
+/* Whether it is the answer to a challenge. */
+bool wire_is_answer(const void *header, size_t size);
 
 /* Takes units out of a stream of bytes that come in pieces. */
 struct wire_reader {

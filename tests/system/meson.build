@@ -49,6 +49,7 @@ folders = {
     'rolling': 180,
     'seen_elsewhere': 120,
     'slow_links': 180,
+    'slow_restart': 180,
     'stray': 180,
     'trips': 600,
     'undecided': 120,

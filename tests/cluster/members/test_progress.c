@@ -353,6 +353,31 @@ static void lasting_refusals_shut_a_process_out_until_it_restarts(void **state)
 	assert_int_equal(append(0), 0);
 }
 
+static void a_contested_process_says_so_and_waits_for_however_long(void **state)
+{
+	found(3);
+	struct cluster *cluster = several_cluster(&several, 2);
+	const char *const own = cluster_address(cluster);
+	several_kill(&several, 0);
+	several_kill(&several, 1);
+	for (uint64_t ms = 0; ms <= 10 * TWIN_OUTLIVED_MS; ms += 1000) {
+		twin_contested(cluster, "n1", true);
+		pass(1000);
+	}
+	expect_health(2, "no_leader", false);
+	assert_non_null(strstr(health_of(2).text, "waiting for member 'n1'"));
+	twin_contested(cluster, "n1", false);
+	assert_null(strstr(health_of(2).text, "waiting for member"));
+	/* An older peer still reports this very process as the duplicate. Any other address counts. */
+	twin_told(cluster, own, strlen(own));
+	expect_health(2, "no_leader", false);
+	twin_told(cluster, "10.0.0.9:7400", strlen("10.0.0.9:7400"));
+	expect_health(2, "duplicate", false);
+	several_open_at(&several, 0, 0);
+	pass(SETTLED_MS);
+	assert_int_equal(append(2), 0);
+}
+
 static void a_chore_that_hangs_shows_in_health_while_appends_go_on(void **state)
 {
 	found(3);
@@ -433,6 +458,7 @@ int main(void)
 		several_test(a_standby_that_is_not_needed_leaves_the_others_ok),
 		several_test(a_refusal_for_a_previous_life_is_outlived),
 		several_test(lasting_refusals_shut_a_process_out_until_it_restarts),
+		several_test(a_contested_process_says_so_and_waits_for_however_long),
 		several_test(a_new_member_that_is_always_a_little_behind_gets_its_vote),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);

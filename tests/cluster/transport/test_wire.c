@@ -295,7 +295,7 @@ static void the_longest_texts_fit_and_longer_ones_are_refused(void **state)
 	memset(out.kafka_address, 'r', sizeof out.kafka_address - 1);
 	memset(out.release, '9', sizeof out.release - 1);
 	out.run = UINT64_MAX;
-	out.copy = true;
+	out.copy = out.answers = true;
 	out.cluster = out.member = (UINT64_C(1) << 48) - 1;
 	assert_int_equal(through(&out, &in), 0);
 	/* A name that is one byte too long is another field's as well: the address in its place. */

@@ -62,10 +62,13 @@ static void writable(void *arg, uint64_t member)
 	end->writables++;
 }
 
-static void twin(void *arg, const char *address)
+static void twin(void *arg, const struct wire_hello *welcome)
 {
 	struct end *end = arg;
-	snprintf(end->twin, sizeof end->twin, "%s", address);
+	if (welcome->twin[0] != '\0')
+		snprintf(end->twin, sizeof end->twin, "%s", welcome->twin);
+	end->contests += welcome->contested;
+	snprintf(end->waits_for, sizeof end->waits_for, "%s", welcome->contested ? welcome->name : "");
 }
 
 static size_t say_no_seeds(void *arg, const char *const **seeds)

@@ -28,6 +28,8 @@ struct end {
 	uint64_t received, bytes, wrong, parts, writables;
 	struct message last;
 	char twin[SERVICE_ADDRESS_SIZE]; /* where it was told that another process is, as the same member */
+	char waits_for[SERVICE_NAME_SIZE]; /* the member that makes it wait */
+	unsigned contests;                 /* how often one has */
 };
 
 struct rig {
