@@ -24,7 +24,9 @@ static void give(struct node *node, struct check_append *append)
 	struct service_state state;
 	struct check_append *of = append->of;
 	service_state(node->service, &state);
-	append->id.allowed = state.id_window_ms != 0 && state.settings_entry <= node->sim->check.last;
+	/* From its start on, a member goes by the settings at its log's end, which another entry may have replaced. */
+	append->id.allowed = state.id_window_ms != 0 && state.settings_entry <= node->sim->check.last &&
+	                     node->sim->ids.window_ms != 0;
 	append->id.repeats = of->placed && !ids_is_loose(of);
 	/* After a lost message, any refusal is an unknown outcome. */
 	append->sure = append->sure && append->id.allowed && !node->sim->ids.off_asked &&
