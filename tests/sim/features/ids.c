@@ -194,6 +194,11 @@ void ids_check_answer(struct check_append *append, int status)
 	struct check_append *of = append->of;
 	const bool repeated = append->append.repeated;
 	sim->counts.events[SIM_ID_REPEATED] += status == 0 && repeated;
+	/* Ids may be turned off while it is under way. docs/reference/errors.md has IDS_OFF for "append ids are off".
+	 * In docs/guide/guarantees.md a refusal means "nothing was appended, and nothing will be", which nobody can
+	 * say of a batch that was sent twice. */
+	if (sim->ids.off_asked && (status == -ENOPROTOOPT || status == -ETIMEDOUT))
+		append->sure = false;
 	if (ids_is_loose(of) || check_lags(sim))
 		return;
 	if (status == 0 && (repeated ? of->id.tries == 1 : append->id.repeats || of->id.firsts++ > 0))
