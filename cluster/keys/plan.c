@@ -408,7 +408,10 @@ void plan_conclude(struct cluster *cluster, uint32_t log, int status, uint64_t f
 	if (plan->due)
 		return;
 	if (plan->thorough) {
+		/* Another pass would free no more, unless a reader or a new limit has stopped this one short. */
 		plan->estimate.useful = plan->estimate.least = ESTIMATE_NONE;
+		if (first_offset < plan->cut)
+			plan->estimate.needed = 0;
 		rest(cluster, plan, cluster->keys.pass.begun_ms);
 	}
 	plan->thorough = plan->expires = false;

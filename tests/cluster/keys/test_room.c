@@ -189,6 +189,47 @@ static void a_limit_that_is_lifted_overtakes_nobody_any_more(void **state)
 	assert_int_equal(skipped(reader), 0);
 }
 
+static bool has_pass(void)
+{
+	return pass_has(several_cluster(&several, 0), keyed_log);
+}
+
+/* Steps until a pass has begun, and no further. */
+static void await_pass(void)
+{
+	for (unsigned ms = 0; !has_pass(); ms += 10) {
+		assert_in_range(ms, 0, 2 * SETTLED_MS);
+		host_pass(&several_member(&several, 0)->host, 10);
+		while (!has_pass() && several_step(&several))
+			continue;
+	}
+}
+
+static void a_log_at_its_cap_gets_another_pass_if_a_new_limit_stops_one(void **state)
+{
+	keyed_found(1);
+	overwrite(10);
+	keyed_add_reader("forgotten", 0);
+	assert_int_equal(MANY(0, RETAIN, .log = keyed_log, .retain = {.bytes = 1000000, .cap = 10000}), 0);
+	await_pass();
+	assert_int_equal(MANY(0, RETAIN, .log = keyed_log, .retain.bytes = 2000000), 0);
+	assert_int_equal(log_now().first_offset, 0);
+	several_pass(&several, 2 * SETTLED_MS);
+	assert_int_equal(change(0, 0, 1), 0);
+}
+
+static void a_log_at_its_cap_gets_another_pass_if_a_new_reader_stops_one(void **state)
+{
+	keyed_found(1);
+	overwrite(10);
+	assert_int_equal(MANY(0, RETAIN, .log = keyed_log, .retain = {.bytes = 1000000, .cap = 10000}), 0);
+	await_pass();
+	keyed_add_reader("forgotten", 0);
+	assert_int_equal(log_now().first_offset, 0);
+	several_pass(&several, 2 * SETTLED_MS);
+	assert_int_equal(change(0, 0, 1), 0);
+}
+
 /* ---- Full disks ---- */
 
 /* Fills the disks of the members from `first` on, with values for so many keys. */
@@ -298,6 +339,8 @@ int main(void)
 		several_test(a_full_queue_keeps_its_jobs_and_frees_those_that_are_done),
 		several_test(a_retention_does_not_keep_a_log_at_its_cap),
 		several_test(a_limit_that_is_lifted_overtakes_nobody_any_more),
+		several_test(a_log_at_its_cap_gets_another_pass_if_a_new_limit_stops_one),
+		several_test(a_log_at_its_cap_gets_another_pass_if_a_new_reader_stops_one),
 		several_test(removals_free_a_full_disk),
 		several_test(removals_are_not_refused_with_the_puts_beside_them),
 		several_test(endless_removals_leave_the_room_for_a_pass),
