@@ -174,12 +174,21 @@ static void end_epoch(struct cluster *cluster, struct queue_session *session)
 
 /* ---- Updates ---- */
 
+/* Whether the record still waits after a `release TIME`. That counts no attempt, so a new leader cannot tell a take
+ * from before the release, and may have adopted one. */
+static bool is_released(const struct queue *queue, uint64_t offset)
+{
+	const struct job *job = timetable_find(&queue->agenda.jobs, offset);
+	return job != NULL && job->cause == SERVICE_CAUSE_RELEASE && retry_put_off_ns(queue, job) != 0;
+}
+
 /* Handles a take that wants a record. After a broken connection it asks again with its token, and gets the same one. */
 static int want(struct queue_session *session, struct queue *queue, const struct update *update)
 {
 	for (uint32_t i = 0; i < queue->count; i++) {
 		struct ticket *ticket = queue->window[i];
-		if (ticket->token == update->token && STATE_IN(ticket->state, TICKETS_OUT)) {
+		if (ticket->token == update->token && STATE_IN(ticket->state, TICKETS_OUT) &&
+		    !is_released(queue, ticket->offset)) {
 			attach(session, ticket, update);
 			sessions_give(ticket);
 			return 0;

@@ -215,6 +215,23 @@ static void a_new_leader_that_hears_a_stale_end_first_does_not_free_the_record(v
 	assert_int_equal(jobs_ok(2, real), 0);
 }
 
+static void a_stale_take_at_a_new_leader_does_not_end_a_release(void **state)
+{
+	jobs_found(3, 1);
+	struct service_take *stale = jobs_take(1, 0, 1);
+	several_lose(&several, 1, MESSAGE_TAKES, 1000);
+	assert_int_equal(jobs_say(2, jobs_take(2, 0, 1), "release 1m"), 0);
+	several_elect(&several, 2);
+	jobs_end(1, stale, SERVICE_TAKE_UNSENT);
+	several.filter = NULL;
+	several_pass(&several, lease_ms(0) / 2);
+	/* The worker has never heard which record it got, and asks again. */
+	struct service_take *again = jobs_start(0, (struct service_take){.token = stale->token});
+	several_pass(&several, 30000);
+	WAITS(again);
+	jobs_expect(again, 0, 1);
+}
+
 static struct service_take *inherit(size_t at, const struct service_take *take)
 {
 	return jobs_start(at, (struct service_take){.token = take->token, .attempt = 1, .inherited = true});
@@ -396,6 +413,7 @@ int main(void)
 		several_test(a_timeout_just_after_a_move_still_counts),
 		several_test(a_member_that_has_missed_a_move_does_not_take_the_record_back),
 		several_test(a_new_leader_that_hears_a_stale_end_first_does_not_free_the_record),
+		several_test(a_stale_take_at_a_new_leader_does_not_end_a_release),
 		several_test(an_inherited_take_keeps_its_record_but_displaces_no_other_take),
 		several_test(a_take_goes_on_after_a_restart_of_a_follower),
 		several_test(a_take_goes_on_after_a_restart_of_the_only_member),
