@@ -101,10 +101,10 @@ static void become_spare(struct cluster *cluster, const struct message *message)
 }
 
 /* A member that hears of no leader may know the others by addresses that they had once: at those to join at it finds some of
- * them, and they find out where it is. */
+ * them, and they find out where it is. Or it was removed, and only a leader that it does not know can say so. */
 static bool is_lost(const struct cluster *cluster)
 {
-	return cluster->leader == 0 && cluster->members.seed_count > 0 && !cluster_alone(cluster);
+	return cluster->leader == 0 && !cluster_alone(cluster);
 }
 
 /* It may have learnt of its admission before it has got any entry. */
@@ -156,11 +156,13 @@ static void announce(struct cluster *cluster)
 }
 
 /* Whoever leads sends the log once it has been told of this member. The addresses to join at may name only the leader
- * that was lost together with the admission, so a new member also tries those in its log. */
+ * that was lost together with the admission, so a new member also tries those in its log. So does one that has no
+ * addresses to join at. */
 static void ask_next(struct cluster *cluster)
 {
 	const struct machine_members *known = &cluster->machine.members;
-	const size_t seeds = cluster->members.seed_count, count = seeds + (is_in(cluster) ? 0 : known->count);
+	const size_t seeds = cluster->members.seed_count;
+	const size_t count = seeds + (is_in(cluster) && seeds > 0 ? 0 : known->count);
 	if (count == 0)
 		return;
 	const size_t i = cluster->members.seed_turn++ % count;

@@ -52,6 +52,15 @@ static const enum sender senders[] = {
 	[MESSAGE_ALIVE] = SENDER_MEMBER,
 };
 
+/* The leader that answers a request to join may have joined after this member's log ends. But one that is older than
+ * that log may not know of this member's admission, and would call it removed. */
+static enum sender needed_for_join(const struct cluster *cluster, const struct message *answer)
+{
+	struct log_tail tail;
+	log_tail(cluster->log, &tail);
+	return !cluster->members.admitted || answer->term >= tail.term ? SENDER_ANY : SENDER_NONE;
+}
+
 static enum sender needed(const struct cluster *cluster, const struct message *message)
 {
 	if ((size_t)message->type >= sizeof senders / sizeof senders[0])
@@ -62,10 +71,9 @@ static enum sender needed(const struct cluster *cluster, const struct message *m
 	/* Damage may hide the entry that admitted the leader, which is then asked for the repair. */
 	if (message->type == MESSAGE_FETCH_RESULT && cluster->leader != 0 && message->from == cluster->leader)
 		return SENDER_ANY;
-	/* A new member's log may end before the leader that it has asked to admit it. */
 	if (message->type == MESSAGE_RESULT && message->result.number != 0 &&
-	    message->result.number == cluster->members.join_number && !cluster->members.admitted)
-		return SENDER_ANY;
+	    message->result.number == cluster->members.join_number)
+		return needed_for_join(cluster, message);
 	return senders[message->type];
 }
 

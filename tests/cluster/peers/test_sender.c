@@ -148,6 +148,51 @@ static void a_stranger_that_asks_is_told_that_it_is_out(void **state)
 	assert_true(several_cluster(&several, STRANGER)->members.removed);
 }
 
+/* Node 1 is removed while it is down, and a member that it has never heard of comes to lead. */
+static void remove_under_an_unknown_leader(void)
+{
+	several_found(&several, 3);
+	several_kill(&several, 1);
+	assert_int_equal(several_remove(&several, 0, 1), 0);
+	several_join(&several, 3);
+	several_elect(&several, 3);
+}
+
+static bool is_removed(struct several *all, void *arg)
+{
+	return several_cluster(all, 1)->members.removed;
+}
+
+static void a_member_learns_of_its_removal_from_a_leader_that_it_does_not_know(void **state)
+{
+	remove_under_an_unknown_leader();
+	several_open_at(&several, 1, 0);
+	several_await(&several, is_removed, NULL, "the news of its removal");
+}
+
+static void it_also_does_without_addresses_to_join_at(void **state)
+{
+	remove_under_an_unknown_leader();
+	several_open(&several, 1);
+	several_await(&several, is_removed, NULL, "the news of its removal");
+}
+
+static void a_leader_that_is_older_than_a_members_log_does_not_remove_it(void **state)
+{
+	found();
+	struct cluster *cluster = several_cluster(&several, 1);
+	struct message answer = {.type = MESSAGE_RESULT,
+	                         .term = core_term(cluster->core) - 1,
+	                         .result = {.number = 77, .status = -ENOENT}};
+	cluster->members.join_number = answer.result.number;
+	several_forge(&several, STRANGER, 1, &answer);
+	several_forge(&several, 2, 1, &answer);
+	assert_false(cluster->members.removed);
+	answer.term++;
+	several_forge(&several, STRANGER, 1, &answer);
+	assert_true(cluster->members.removed);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -158,6 +203,9 @@ int main(void)
 		several_test(a_stranger_removes_nobody),
 		several_test(a_stranger_makes_nobody_a_spare),
 		several_test(a_stranger_that_asks_is_told_that_it_is_out),
+		several_test(a_member_learns_of_its_removal_from_a_leader_that_it_does_not_know),
+		several_test(it_also_does_without_addresses_to_join_at),
+		several_test(a_leader_that_is_older_than_a_members_log_does_not_remove_it),
 	};
 	member_hush();
 	return cmocka_run_group_tests(tests, NULL, NULL);
