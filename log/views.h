@@ -149,5 +149,7 @@ void log_archive_stat(const struct log *log, struct log_archive_stat *stat);
 /* Gives the end of the first segment that has both the user's saved state and records not hidden by log_trim. Returns
  * false unless that segment is sealed. */
 bool log_head(const struct log *log, struct log_tail *end);
+/* Whether a segment that has only records hidden by log_trim still waits for its deletion, which will move log_base. */
+bool log_trim_is_pending(const struct log *log);
 
 #endif

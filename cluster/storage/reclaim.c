@@ -375,7 +375,8 @@ static void look(struct cluster *cluster)
 	if (!load_spans(cluster, &cluster->storage.reclaim.base, &base, NULL))
 		return;
 	refill->doubt = refill->doubt && !MUTANT(NO_REFILL) && refill_ask(cluster, &cluster->storage.reclaim.base);
-	refill->unsure = refill->unsure && refill->doubt;
+	/* Segments that were given up before a restart may still be there. Their records are checked once they go. */
+	refill->unsure = refill->unsure && (refill->doubt || log_trim_is_pending(cluster->log));
 	/* A read missed a record, but the archive is complete. So an index that was rebuilt from a damaged segment
 	 * before startup lacks it, and only a scrub can tell which. */
 	if (refill->missed && !refill->doubt)

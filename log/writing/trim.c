@@ -79,6 +79,16 @@ bool log_head(const struct log *log, struct log_tail *end)
 	return false;
 }
 
+bool log_trim_is_pending(const struct log *log)
+{
+	for (size_t i = 0; i + 1 < log->segment_count; i++) {
+		const struct log_segment *segment = log->segments[i];
+		if (segment->end.next_offset > segment->base.next_offset)
+			return segment->end.next_offset <= log->first_offset;
+	}
+	return false;
+}
+
 void log_keep_after(struct log *log, uint64_t entry)
 {
 	log->final_entry = entry;

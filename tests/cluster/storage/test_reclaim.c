@@ -274,6 +274,55 @@ static void a_restarted_leader_does_not_offer_records_that_its_last_trim_has_del
 	expect_all(2);
 }
 
+static uint64_t base_of(size_t at)
+{
+	struct log_tail base;
+	log_base(several_cluster(&several, at)->log, &base);
+	return base.entry;
+}
+
+/* Node 2 gets the leader's heartbeats, and nothing that would tell it of a trim. */
+static bool withhold_entries(struct several *all, size_t from, size_t to, struct message *message)
+{
+	return to == 2 && (message->type == MESSAGE_INSTALL || message->type == MESSAGE_REFILL_RESULT ||
+	                   (message->type == MESSAGE_APPEND && message->append.count > 0));
+}
+
+/* A member that lags asks the leader what is trimmed, and forgets the answer when it restarts. */
+static void segments_that_go_after_a_restart_for_the_leaders_trims_are_no_damage(void **state)
+{
+	found(3);
+	many_fill(0, 0, 50, 2000);
+	many_fill(0, quiet, 30, 2000);
+	assert_int_equal(several_trim(&several, 0, 53), 0);
+	several.filter = withhold_entries;
+	assert_int_equal(MANY(0, TRIM, .log = quiet, .offset = 30), 0);
+	/* It has given up all sealed segments, and dies when it has deleted the first. */
+	struct log *log = several_cluster(&several, 2)->log;
+	struct log_tail head;
+	while (log_head(log, &head))
+		assert_int_equal(log_trim(log, head.next_offset, NULL), 0);
+	host_pass(&several_member(&several, 2)->host, 100);
+	for (const uint64_t base = base_of(2); base_of(2) == base;)
+		assert_true(several_step(&several));
+	host_run_chore(&several_member(&several, 2)->host);
+	several_kill(&several, 2);
+	several_open(&several, 2);
+	/* The notes of rosters can keep the other segments for a while, in which it finds its archive complete. */
+	struct cluster *cluster = several_cluster(&several, 2);
+	cluster->logs.rosters.kept = 0;
+	cluster->logs.rosters.next_applied = UINT64_MAX;
+	several_pass(&several, RECLAIM_AGAIN_MS);
+	assert_false(cluster->storage.refill.doubt);
+	cluster->logs.rosters.next_applied = 0;
+	several_pass(&several, RECLAIM_AGAIN_MS);
+	assert_int_equal(stores_of(2).segments, 1);
+	assert_false(mend_damaged(cluster));
+	several.filter = NULL;
+	several_agree(&several);
+	expect_all(2);
+}
+
 static void a_full_disk_frees_a_segment_with_few_records_although_none_is_dead(void **state)
 {
 	several.options.segment_size = 1 << 20;
@@ -380,6 +429,7 @@ int main(void)
 		several_test(the_disk_holds_twice_what_is_alive_at_most_and_old_bytes_are_copied_about_once),
 		several_test(a_disk_that_always_has_a_segment_to_seal_still_archives),
 		several_test(a_restarted_leader_does_not_offer_records_that_its_last_trim_has_deleted),
+		several_test(segments_that_go_after_a_restart_for_the_leaders_trims_are_no_damage),
 		several_test(a_full_disk_frees_a_segment_with_few_records_although_none_is_dead),
 		several_test(a_follower_without_room_for_the_live_records_is_full_until_its_disk_grows),
 		several_test(a_disk_too_small_for_the_reserve_recovers_once_little_is_alive),
