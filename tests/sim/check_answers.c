@@ -233,6 +233,8 @@ void check_answer(struct check_append *append, int status)
 		shares_judge(sim, SHARE_SESSION, is_broken(append));
 	if (append->of->id.used)
 		ids_check_answer(append, status);
+	if (append->sure && !shares_judge(sim, SHARE_SURE, excuses_fetching(append->node)) && status == -ETIMEDOUT)
+		append->sure = false;
 	if (append->patient)
 		shares_judge(sim, SHARE_PATIENT, may_give_up(append));
 	if (status == 0) {

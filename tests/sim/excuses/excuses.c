@@ -287,6 +287,13 @@ bool excuses_below_since(const struct node *node, unsigned level, uint64_t us)
 	return false;
 }
 
+/* A member answers an append once it has applied the entry. docs/reference/health.md promises "appends work" only for
+ * `ok`. Of `catching_up` it says "it is over a second behind the leader", with the advice "wait". */
+bool excuses_fetching(const struct node *node)
+{
+	return since(&of(node)->fetches, ago(node->sim, WORLD_SECOND));
+}
+
 static void look_at_session(struct node *node)
 {
 	struct excuses_node *noted = of(node);
@@ -402,6 +409,7 @@ void excuses_look(struct node *node)
 	look_at_room(node);
 	look_at_damage(node);
 	look_at_rosters(node);
+	note(sim, &noted->fetches, look_fetches(node->cluster) > 0);
 	look_at_session(node);
 	look_at_dedup(node, leads);
 	if (leads || led)

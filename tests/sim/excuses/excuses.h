@@ -14,6 +14,7 @@
  * - Damage, or failed reads: that member's errors and the entries that it had, until it is whole again.
  * - A start, a snapshot, damage, or a full table of sessions: that member's loss of the evicted sessions that were open
  *   then, for ever.
+ * - A snapshot that waits for archived records: timeouts of appends at that member, until shortly after the wait.
  * - A leap of the leader's clock: the times of earlier records, for ever. A job may be early only as the manual says.
  * - A trim or a move that is not committed yet: the records that it concerns, until shortly after its commit.
  *
@@ -71,6 +72,7 @@ struct excuses_node {
 	struct spell blind;                  /* it cannot read some records */
 	struct spell broken;                 /* its state lacks entries */
 	struct spell harmed;                 /* its disk has damage, or fails */
+	struct spell fetches;                /* a snapshot waits for archived records */
 	struct spell rules[CHECK_LOGS_MAX][EXCUSES_RULES];
 	struct spell below[SERVICE_LEVEL_MAX + 1]; /* that level */
 	bool urges[CHECK_LOGS_MAX][EXCUSES_URGES];
@@ -165,6 +167,8 @@ bool excuses_far_from_most(const struct node *node);
 /* Whether that member, or a leader, has gone by the rule since then; or by a level below this one. */
 bool excuses_rule_since(const struct node *node, uint32_t log, enum excuses_rule rule, uint64_t us);
 bool excuses_below_since(const struct node *node, unsigned level, uint64_t us);
+/* Whether the member has lately applied no entries, because a snapshot waited for archived records. */
+bool excuses_fetching(const struct node *node);
 /* Whether the member has lost its own session to a newer one since then. */
 bool excuses_evicted_since(const struct node *node, uint64_t us);
 /* Whether a leader since then may have forgotten a client's evicted session; and whether one has led for so long that

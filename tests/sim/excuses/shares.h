@@ -22,6 +22,7 @@ struct sim;
 	X(COMMIT_DURABLE, "a committed entry is durable on a majority")                                                \
 	X(ACK_DURABLE, "an acknowledged append is durable on a majority")                                              \
 	X(NO_SPACE, "an append or a change of a key is not refused for a full disk")                                   \
+	X(SURE, "an append succeeds if hardly a message is lost")                                                      \
 	X(PATIENT, "an append without a deadline is not given up")                                                     \
 	X(SESSION, "an append's session does not end early")                                                           \
 	X(PRODUCER, "a producer's batch is committed once and in order")                                               \
