@@ -65,6 +65,7 @@ bool goals_pass(struct sim *sim, uint32_t log, uint64_t offset)
 
 void goals_chore_begins(struct node *node, const struct log_job *job)
 {
+	node->sim->trial.sealed[node->index] += job->kind == JOB_SEAL;
 	/* Repairs and the scrub may go first. */
 	const bool routine = job->kind == JOB_PREPARE || job->kind == JOB_SEAL || job->kind == JOB_TRIM;
 	const bool overtakes = routine && node_up(node) && look_reclaim_ready(node->cluster);

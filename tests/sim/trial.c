@@ -2,6 +2,7 @@
 
 #include <inttypes.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "tests/sim/look.h"
 #include "tests/sim/sim.h"
@@ -106,19 +107,39 @@ static void stop(struct node *node)
 	node_stop(node);
 }
 
+/* The longest sync with which a replacement can write all segments in half of the time that it has to catch up: those
+ * that existed, and those that the others fill in that time. Passes can make these far more than users append. */
+static uint64_t longest_sync_us(const struct sim *sim)
+{
+	const struct trial *trial = &sim->trial;
+	const uint64_t time_us = GOALS_BOUNDS * APPEND_US;
+	uint64_t sealed = 0;
+	for (unsigned i = 0; i < sim->node_count; i++)
+		sealed = trial->healthy & 1u << i ? MAX(sealed, trial->sealed[i]) : sealed;
+	const uint64_t coming = sealed * time_us / MAX(sim->world.now_us - trial->since_us, SECONDS(5));
+	return time_us / 2 / SEGMENT_SYNCS / (trial->segments + 1 + coming);
+}
+
+/* Speeds the replacement's disk up, if it is too slow for the load. */
+static void fit_to_load(struct sim *sim)
+{
+	struct waits *waits = &sim->trial.replaced->waits;
+	waits->sync_us = MIN(waits->sync_us, longest_sync_us(sim));
+}
+
 /* The new member on its machine is slower than the others, but installs a base before retention has overtaken it. */
 static void replace(struct node *node)
 {
 	struct world *world = &node->sim->world;
 	struct log_stat stat;
 	log_stat(look_log(node->cluster), &stat);
-	/* Its disk can write the segments that exist now in half of the time that it has to catch up. */
-	const uint64_t most_us = GOALS_BOUNDS * APPEND_US / 2 / SEGMENT_SYNCS / (stat.segments + 1);
+	node->sim->trial.replaced = node;
+	node->sim->trial.segments = stat.segments;
 	sim_count(node->sim, FAULT_REPLACE);
 	node_wipe(node);
 	schedule_mark_damaged(node, 0);
 	const uint64_t sync_us = world_between(world, 1, 80) * WORLD_MS;
-	waits_crawl(node, sync_us < most_us ? sync_us : most_us, HANG_US);
+	waits_crawl(node, MIN(sync_us, longest_sync_us(node->sim)), HANG_US);
 	node->sim->trial.stops = true;
 }
 
@@ -382,8 +403,10 @@ static void fire(void *arg, uint64_t token)
 	for (unsigned i = 0; i < sim->node_count; i++)
 		check_appends(&sim->nodes[i]);
 	check_waste(sim);
-	if (trial->stops)
+	if (trial->stops) {
+		fit_to_load(sim);
 		stop_if_all_ok(sim);
+	}
 	if (trial->space.filling && trial_space_tick(sim))
 		count_all_healthy(sim);
 	trial->reached = trial->reached || await_goals(sim);

@@ -50,6 +50,9 @@ struct trial {
 	uint64_t ticks;
 	uint64_t ok_since_us[NET_NODES_MAX]; /* 0: it does not say ok */
 	bool stops;                          /* a voter is stopped as soon as all say ok */
+	struct node *replaced;               /* in the trial replace */
+	uint32_t segments;                   /* that it had */
+	uint32_t sealed[NET_NODES_MAX];      /* segments, since the trial began */
 	unsigned commands, command_entries;
 	uint64_t read_entry; /* readers must get past it; 0: it is not chosen yet */
 	unsigned reclaimed;  /* nodes that have freed what the trial has trimmed, as in `healthy` */
