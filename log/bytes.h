@@ -3,6 +3,7 @@
 #define CLOG_LOG_BYTES_H
 
 #include <endian.h>
+#include <stdbool.h>
 #include <stdint.h>
 #include <string.h>
 
@@ -30,6 +31,11 @@ static inline uint64_t take_u64(const unsigned char *from)
 	uint64_t value;
 	memcpy(&value, from, sizeof value);
 	return le64toh(value);
+}
+
+static inline bool are_zeros(const unsigned char *bytes, size_t size)
+{
+	return size == 0 || (bytes[0] == 0 && memcmp(bytes, bytes + 1, size - 1) == 0);
 }
 
 #endif

@@ -1,5 +1,5 @@
-/* A slot: magic, the value's size, the generation, the value, zeros, and the CRC32C of all before it in the last four
- * bytes. Generation g stands in slot g % 2. */
+/* A slot: magic, the value's size, the generation, the value, extra bytes, zeros, and the CRC32C of all before it in
+ * the last four bytes. Generation g stands in slot g % 2. */
 #include "log/log.h"
 
 #include "base/error/error.h"
@@ -18,17 +18,21 @@
 #define SLOT_MAGIC 0x4c4c4543u /* "CELL" */
 #define SLOT_VALUE 16
 #define SLOT_CHECKSUM (LOG_CELL_SLOT_SIZE - 4)
+#define MIRROR PAGES_SIZE /* the position of the third slot */
 
 static_assert(SLOT_VALUE + LOG_CELL_VALUE_SIZE_MAX <= SLOT_CHECKSUM, "a value fits its slot");
 
-static void slot_encode(unsigned char *slot, uint64_t generation, const void *value, size_t size)
+static void slot_encode(unsigned char *slot, uint64_t generation, const void *value, size_t size,
+                        struct log_cell_extra extra)
 {
-	assert(size <= LOG_CELL_VALUE_SIZE_MAX);
+	assert(size + extra.size <= LOG_CELL_VALUE_SIZE_MAX);
 	memset(slot, 0, LOG_CELL_SLOT_SIZE);
 	put_u32(slot, SLOT_MAGIC);
 	put_u32(slot + 4, (uint32_t)size);
 	put_u64(slot + 8, generation);
 	memcpy(slot + SLOT_VALUE, value, size);
+	if (extra.size > 0)
+		memcpy(slot + SLOT_VALUE + size, extra.bytes, extra.size);
 	put_u32(slot + SLOT_CHECKSUM, crc32c(slot, SLOT_CHECKSUM));
 }
 
@@ -41,17 +45,10 @@ static uint64_t slot_generation(const unsigned char *slot, unsigned place, size_
 	return valid ? generation : 0;
 }
 
-static bool all_zeros(const unsigned char *bytes, size_t size)
+int log_cell_read_extra(struct log_cell *cell, struct log_disk *disk, int handle, uint64_t position, void *value,
+                        size_t size, struct log_cell_extra extra)
 {
-	for (size_t i = 0; i < size; i++)
-		if (bytes[i] != 0)
-			return false;
-	return true;
-}
-
-int log_cell_read(struct log_cell *cell, struct log_disk *disk, int handle, uint64_t position, void *value, size_t size)
-{
-	assert(size <= LOG_CELL_VALUE_SIZE_MAX);
+	assert(size + extra.size <= LOG_CELL_VALUE_SIZE_MAX);
 	unsigned char slots[LOG_CELL_SIZE] = {0};
 	ssize_t count = pages_read(disk, handle, slots, sizeof slots, position, true);
 	if (count < 0)
@@ -61,23 +58,58 @@ int log_cell_read(struct log_cell *cell, struct log_disk *disk, int handle, uint
 	if (unreadable != 0)
 		return unreadable < 0 ? unreadable : LOG_CELL_UNREADABLE;
 	if (even == 0 && odd == 0)
-		return all_zeros(slots, sizeof slots) && count == sizeof slots ? -ENODATA : -EBADMSG;
+		return are_zeros(slots, sizeof slots) && count == sizeof slots ? -ENODATA : -EBADMSG;
 	const unsigned char *newer = even > odd ? slots : slots + LOG_CELL_SLOT_SIZE;
 	memcpy(value, newer + SLOT_VALUE, size);
+	if (extra.size > 0)
+		memcpy(extra.bytes, newer + SLOT_VALUE + size, extra.size);
 	cell->generation = even > odd ? even : odd;
+	cell->flawed = even == 0 || odd == 0;
 	return 0;
+}
+
+int log_cell_read(struct log_cell *cell, struct log_disk *disk, int handle, uint64_t position, void *value, size_t size)
+{
+	return log_cell_read_extra(cell, disk, handle, position, value, size, (struct log_cell_extra){0});
+}
+
+int log_cell_write_extra(struct log_cell *cell, struct log_disk *disk, int handle, uint64_t position, const void *value,
+                         size_t size, struct log_cell_extra extra)
+{
+	unsigned char slot[LOG_CELL_SLOT_SIZE];
+	uint64_t generation = cell->generation + 1;
+	slot_encode(slot, generation, value, size, extra);
+	int rc = pages_write(disk, handle, slot, sizeof slot, position + generation % 2 * LOG_CELL_SLOT_SIZE);
+	if (rc == 0)
+		cell->generation = generation;
+	return rc;
 }
 
 int log_cell_write(struct log_cell *cell, struct log_disk *disk, int handle, uint64_t position, const void *value,
                    size_t size)
 {
+	return log_cell_write_extra(cell, disk, handle, position, value, size, (struct log_cell_extra){0});
+}
+
+/* Takes the third slot's value if it is newer than the one that was read. */
+static int read_mirror(struct log_cell *cell, struct log_disk *disk, int handle, void *value, size_t size)
+{
+	unsigned char slot[LOG_CELL_SLOT_SIZE] = {0};
+	const ssize_t count = pages_read(disk, handle, slot, sizeof slot, MIRROR, true);
+	const uint64_t generation = slot_generation(slot, take_u64(slot + 8) % 2, size);
+	if (count < 0 || generation <= cell->generation)
+		return count < 0 ? (int)count : 0;
+	memcpy(value, slot + SLOT_VALUE, size);
+	cell->generation = generation;
+	return 0;
+}
+
+static int write_mirror(const struct log_cell *cell, struct log_disk *disk, int handle, const void *value, size_t size)
+{
 	unsigned char slot[LOG_CELL_SLOT_SIZE];
-	uint64_t generation = cell->generation + 1;
-	slot_encode(slot, generation, value, size);
-	int rc = pages_write(disk, handle, slot, sizeof slot, position + generation % 2 * LOG_CELL_SLOT_SIZE);
-	if (rc == 0)
-		cell->generation = generation;
-	return rc;
+	slot_encode(slot, cell->generation, value, size, (struct log_cell_extra){0});
+	const int rc = pages_write(disk, handle, slot, sizeof slot, MIRROR);
+	return log_lacks(rc) ? 0 : rc;
 }
 
 /* Writes a value as it was read once more, in its place: a sync that failed has left it in memory alone, and the next one
@@ -97,6 +129,8 @@ static int load(struct log_disk *disk, const char *path, bool durably, struct lo
 		return clog_error_set(err, handle, "%s: %s", path, strerror(-handle));
 	int rc = log_cell_read(cell, disk, handle, 0, value, size);
 	bool corrupt = rc == -ENODATA || rc == -EBADMSG;
+	if (rc == 0 && cell->mirrored)
+		rc = read_mirror(cell, disk, handle, value, size);
 	if (rc == 0 && durably)
 		rc = settle(cell, disk, handle, value, size);
 	disk->close(disk, handle);
@@ -148,6 +182,8 @@ static int write_twice(struct log_disk *disk, int handle, struct log_cell *cell,
 {
 	for (int i = 0; i < 2; i++) {
 		int rc = log_cell_write(cell, disk, handle, 0, value, size);
+		if (rc == 0 && i == 1 && cell->mirrored)
+			rc = write_mirror(cell, disk, handle, value, size);
 		if (rc == 0)
 			rc = disk->sync(disk, handle);
 		if (rc != 0)

@@ -41,3 +41,15 @@ uint32_t crc32c_more(uint32_t crc, const void *data, size_t size)
 		crc = ~crc32_iscsi((unsigned char *)(uintptr_t)at, (int)piece_max, ~crc);
 	return ~crc32_iscsi((unsigned char *)(uintptr_t)at, (int)size, ~crc);
 }
+
+uint32_t crc32c_find_bit(uint32_t syndrome, uint32_t bits)
+{
+	const uint32_t polynomial = 0x82f63b78U; /* reflected */
+	uint32_t effect = 1;
+	for (uint32_t back = 1; back <= bits; back++) {
+		effect = effect >> 1 ^ (effect & 1 ? polynomial : 0);
+		if (effect == syndrome)
+			return back;
+	}
+	return 0;
+}

@@ -93,6 +93,16 @@ struct log_disk *log_disk_posix(void);
 
 struct log_cell {
 	uint64_t generation; /* the version number of the value last read or written; 0 before the first */
+	bool flawed;         /* the last read found only one valid slot */
+	/* Set by the owner of a cell file: a third slot in the file's second page repeats each saved value, under the
+	 * same sync. It takes over if the disk has lost the writes to the first page, and is left out on a full disk. */
+	bool mirrored;
+};
+
+/* Further bytes in a slot, after the value. A program that does not know them ignores them, and writes zeros there. */
+struct log_cell_extra {
+	unsigned char *bytes;
+	size_t size;
 };
 
 #define LOG_CELL_UNREADABLE (-EBADE) /* the disk cannot read the page that holds both slots */
@@ -104,6 +114,11 @@ int log_cell_read(struct log_cell *cell, struct log_disk *disk, int handle, uint
 /* Writes the value over the older slot; it is durable after the file's next sync. */
 int log_cell_write(struct log_cell *cell, struct log_disk *disk, int handle, uint64_t position, const void *value,
                    size_t size);
+/* The same two with extra bytes. Together with the value they have at most LOG_CELL_VALUE_SIZE_MAX. */
+int log_cell_read_extra(struct log_cell *cell, struct log_disk *disk, int handle, uint64_t position, void *value,
+                        size_t size, struct log_cell_extra extra);
+int log_cell_write_extra(struct log_cell *cell, struct log_disk *disk, int handle, uint64_t position, const void *value,
+                         size_t size, struct log_cell_extra extra);
 
 /* Writes "folder/name" into `path`, which has PATH_MAX bytes. Fails with -ENAMETOOLONG. */
 int log_disk_path(char *path, const char *folder, const char *name, struct clog_error *err);

@@ -244,6 +244,7 @@ static int read_last(struct log *log, struct log_segment *segment, struct store_
 	struct recovery recovery = {.handle = segment->handle,
 	                            .goal = latest.tail,
 	                            .goal_position = latest.position,
+	                            .history = latest.history,
 	                            .beyond = !log->read_only || lost,
 	                            .beyond_cb = log->read_only ? NULL : settle_frame};
 	log->settle = &settle;
@@ -255,7 +256,7 @@ static int read_last(struct log *log, struct log_segment *segment, struct store_
 	/* The owner of a log that is only read may have written frames over the cell since the head was read. */
 	if (near != 0 && !log->read_only && settled == 0)
 		settled = end_lose_near(log->disk, segment, mark);
-	rc = settled == 0 ? end_judge(log, segment, mark, lost) : settled;
+	rc = settled == 0 ? end_judge(log, segment, mark, &latest, lost) : settled;
 	if (rc == -EBADMSG)
 		return corrupt(err, path, "the start of the file is unreadable and later entries are also damaged");
 	if (rc == 0 && !log->read_only)
@@ -286,8 +287,6 @@ static int open_last(struct log *log, struct log_segment *segment, struct clog_e
 	rc = read_last(log, segment, &mark, lost, path, err);
 	if (rc != 0)
 		return rc;
-	segment->marked = mark.tail.entry;
-	segment->near.named = mark.near ? near_position(mark.position) : 0;
 	segment->there = size;
 	log->end = mark.end;
 	log->tail = log->durable = segment->end;

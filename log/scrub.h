@@ -105,8 +105,19 @@ int log_checkpoint(struct log *log, struct log_tail *end, void **data, size_t *s
 /* Checks whether a log that was just opened has lost entries at its end: its last store is missing or truncated, or it
  * ends before its checkpoint. If so, returns -EBADMSG with a message. Blocks. */
 int log_check_end(struct log *log, struct clog_error *err);
-/* Whether the log's last store may have lost frames at its end, for example in an unreadable page. */
+/* Whether the log's last store may have lost frames at its end: in an unreadable page, or in a damaged last write. */
 bool log_end_unsure(const struct log *log);
+
+/* The part of the last write that log_open has dropped, because it was not valid. */
+struct log_last_write {
+	uint64_t first_entry, last_entry;   /* 0: nothing was dropped */
+	uint64_t first_offset, next_offset; /* of its records, as far as they are known */
+	bool damaged;                       /* a crash during the write cannot explain it, so it may have been synced */
+};
+struct log_last_write log_last_write(const struct log *log);
+/* Whether a durable entry's own header can be read, and so proves the entry's term. Otherwise log_term may give the term
+ * of an earlier entry. Blocks. */
+bool log_shows_term(struct log *log, uint64_t entry);
 /* Checks a log that was just opened with the option `copied`. Returns -EBADMSG with a message if an old store lies
  * among newer ones and may hold entries that a later leader has replaced. */
 int log_check_mixed(const struct log *log, struct clog_error *err);

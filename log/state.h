@@ -5,6 +5,7 @@
 
 #include "base/error/error.h"
 #include "log/archive/archive.h"
+#include "log/scrub.h"
 #include "log/segment/segment.h"
 #include "log/segment/summary.h"
 #include "log/writing/reserve.h"
@@ -77,6 +78,7 @@ struct log {
 	struct log_tail tail;    /* appended */
 	struct log_tail durable; /* on disk */
 	enum store_end end;      /* of the last store when the log was opened, until log_accept_end */
+	struct log_last_write last_write;
 	uint64_t stale_store;    /* first entry of the store that log_check_mixed names; 0: none */
 
 	/* A queue: pending[pending_first .. pending_end). */

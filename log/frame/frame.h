@@ -1,5 +1,6 @@
 /* log/frame/ has the format of one entry: building it (frame.c), encoding and checking it (frame_code.c), its records'
- * attributes (notes.c), joining its records (join.c), and finding them in a damaged frame (salvage.c).
+ * attributes (notes.c), joining its records (join.c), finding them in a damaged frame (salvage.c), and finding the
+ * damage (flaw.c).
  *
  * May use: segment/runs.c, segment/segment.c and segment/window.c, to fetch a stored record's attributes.
  *
@@ -33,6 +34,8 @@ struct frame_header {
 void frame_encode_header(unsigned char *bytes, struct frame_header *header);
 /* The lowest version that serves a header: older programs must refuse only what they cannot read. */
 uint8_t frame_version(const struct frame_header *header);
+/* Whether four bytes are the beginning of a header. */
+bool frame_has_magic(const unsigned char *bytes);
 /* Decodes FRAME_HEADER_SIZE bytes. -EBADMSG when they are not a header (or its sizes cannot be true), -EPROTONOSUPPORT
  * for a newer version whose checksum holds. A header that passes has a size that bounds everything in the frame. */
 int frame_decode_header(const unsigned char *bytes, struct frame_header *header);

@@ -119,9 +119,14 @@ static bool type_is_known(const struct log_header *shown)
 	return shown->type >= LOG_CONTROL && shown->type <= LOG_CONFIGURATION && shown->count <= 1;
 }
 
+bool frame_has_magic(const unsigned char *bytes)
+{
+	return take_u32(bytes) == FRAME_MAGIC;
+}
+
 int frame_decode_header(const unsigned char *bytes, struct frame_header *header)
 {
-	if (take_u32(bytes) != FRAME_MAGIC || take_u32(bytes + HEADER_CHECKSUM) != crc32c(bytes, HEADER_CHECKSUM))
+	if (!frame_has_magic(bytes) || take_u32(bytes + HEADER_CHECKSUM) != crc32c(bytes, HEADER_CHECKSUM))
 		return -EBADMSG;
 	if (bytes[4] > FRAME_VERSION)
 		return -EPROTONOSUPPORT;

@@ -44,8 +44,7 @@ struct log_bytes log_notes_next(struct log_bytes *notes)
 	return attributes;
 }
 
-/* A group's checksum. It is seeded with the serial of the group's first record, so that a misplaced group fails. */
-static uint32_t checksum(const struct frame_header *header, uint32_t group, const unsigned char *bytes, size_t size)
+uint32_t notes_checksum(const struct frame_header *header, uint32_t group, const unsigned char *bytes, size_t size)
 {
 	return crc32c_more((uint32_t)header->shown.first_offset + group * NOTES_GROUP, bytes, size);
 }
@@ -75,7 +74,7 @@ static bool make_row(const unsigned char *table, const struct frame_header *head
 		if (!note_take(at, table + header->attributes_size, &attributes))
 			return false;
 	put_u32(row, (uint32_t)(*at - table));
-	put_u32(row + 4, checksum(header, group, begin, (size_t)(*at - begin)));
+	put_u32(row + 4, notes_checksum(header, group, begin, (size_t)(*at - begin)));
 	return true;
 }
 
@@ -161,7 +160,7 @@ static int load_group(struct notes_reader *reader, uint32_t group, uint32_t last
 	rc = fetch(reader, begin, end - begin, ahead < AHEAD_SIZE_MAX ? ahead : AHEAD_SIZE_MAX, &bytes);
 	if (rc != 0)
 		return rc;
-	if (checksum(header, group, bytes, end - begin) != take_u32(row_of(reader, group) + 4))
+	if (notes_checksum(header, group, bytes, end - begin) != take_u32(row_of(reader, group) + 4))
 		return -EBADMSG;
 	reader->at = bytes;
 	reader->end = bytes + (end - begin);

@@ -30,6 +30,8 @@ unsigned char *note_put(unsigned char *to, struct log_bytes attributes);
 /* Decodes one record's attributes at *at, and advances *at. Returns false if they are invalid or run past `end`. */
 bool note_take(const unsigned char **at, const unsigned char *end, struct log_bytes *attributes);
 
+/* A group's checksum. It is seeded with the serial of the group's first record, so that a misplaced group fails. */
+uint32_t notes_checksum(const struct frame_header *header, uint32_t group, const unsigned char *bytes, size_t size);
 /* Advances *at past the attributes of the next `count` records in a complete frame, which may be damaged. *at starts as
  * NULL. Returns the total size of those attributes. */
 uint32_t notes_pass(const unsigned char *bytes, const struct frame_header *header, const unsigned char **at,

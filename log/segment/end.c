@@ -2,8 +2,10 @@
 
 #include "log/listing.h"
 #include "log/pages.h"
+#include "log/reading/read.h"
 #include "log/scrub.h"
 #include "log/segment/tail.h"
+#include "log/segment/tear.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -116,8 +118,10 @@ void end_mark(const struct log *log, const struct log_segment *segment, struct s
 {
 	*mark = at_base(&segment->base, true);
 	if (log->durable.entry <= segment->end.entry)
-		*mark = (struct store_mark){
-			.tail = log->durable, .position = log_durable_position(log, segment), .size = segment->there};
+		*mark = (struct store_mark){.tail = log->durable,
+		                            .position = log_durable_position(log, segment),
+		                            .size = segment->there,
+		                            .history = segment->history};
 }
 
 /* ---- The last store ---- */
@@ -173,7 +177,8 @@ static int judge(struct store_scan *scan, bool read_only, struct store_mark *mar
 	return rc < 0 ? rc : 0;
 }
 
-int end_judge(const struct log *log, const struct log_segment *segment, struct store_mark *mark, bool lost)
+int end_judge(struct log *log, struct log_segment *segment, struct store_mark *mark, const struct store_mark *latest,
+              bool lost)
 {
 	struct store_scan scan;
 	unsigned char *buffer = NULL;
@@ -188,7 +193,14 @@ int end_judge(const struct log *log, const struct log_segment *segment, struct s
 	if (rc == 0 && lost)
 		rc = expect_no_later(&scan);
 	free(buffer);
-	return rc == 0 && lost && pages_missed() != missed ? -EIO : rc;
+	if (rc == 0 && lost && pages_missed() != missed)
+		return -EIO;
+	segment->history = latest->history;
+	if (rc == 0 && !log->read_only)
+		rc = tear_judge(log, segment, latest);
+	if (log->last_write.damaged && mark->end == STORE_OPEN)
+		mark->end = STORE_UNREADABLE;
+	return rc;
 }
 
 /* ---- Checks after opening ---- */
@@ -245,6 +257,17 @@ int log_check_end(struct log *log, struct clog_error *err)
 bool log_end_unsure(const struct log *log)
 {
 	return log->end != STORE_OPEN;
+}
+
+struct log_last_write log_last_write(const struct log *log)
+{
+	return log->last_write;
+}
+
+bool log_shows_term(struct log *log, uint64_t entry)
+{
+	struct frame_header header;
+	return read_frame_header(log, entry, &header) == 0;
 }
 
 int log_check_mixed(const struct log *log, struct clog_error *err)

@@ -7,7 +7,8 @@
  *   does, and however many files are lost, the last store that remains has it.
  * - A start that finds the frames ending at an unreadable page, or where the file was cut short, records that in the
  *   mark before it overwrites those bytes.
- * - So does a start that finds the near mark lost, and no stop marker after the frames (near.h).
+ * - So does a start that finds the near mark lost, and no stop marker after the frames (near.h), or that can prove
+ *   damage in the last write (tear.h).
  * The mark keeps this record until log_accept_end, which clogd calls once its probation is durable.
  * A checkpoint (log/scrub.h) that lies past the last entry also reveals a lost end.
  *
@@ -29,10 +30,12 @@ int end_note_all(struct log *log, struct clog_error *err);
 /* Call this after reading the last store's frames, if the near mark that its head points to is lost. Records a possible
  * loss of frames in `mark`, unless a stop marker (near.h) proves that none is missing. Returns the disk's error. */
 int end_lose_near(struct log_disk *disk, const struct log_segment *segment, struct store_mark *mark);
-/* Call this after reading the last store's frames. Finds out why they end, and updates mark->end. -EIO if the store now
- * reads differently. `lost` says that the durable mark was lost: then -EBADMSG if a later frame shows that the log went
+/* Call this after reading the last store's frames. Finds out why they end, and updates the head's mark->end.
+ * `latest` is that or the near mark. -EIO if the store now reads differently.
+ * `lost` says that the durable mark was lost: then -EBADMSG if a later frame shows that the log went
  * on, and -EIO if a page that could show it is unreadable. Also -ENOMEM, or the disk's error. */
-int end_judge(const struct log *log, const struct log_segment *segment, struct store_mark *mark, bool lost);
+int end_judge(struct log *log, struct log_segment *segment, struct store_mark *mark, const struct store_mark *latest,
+              bool lost);
 /* Gives the durable mark to write when a store's first page has to be rewritten. */
 void end_mark(const struct log *log, const struct log_segment *segment, struct store_mark *mark);
 

@@ -68,6 +68,7 @@ int near_read(struct log_disk *disk, int handle, const struct store_mark *head, 
 		return -EBADMSG;
 	if (rc == 0 && mark.position > head->position)
 		*latest = mark;
+	latest->flawed = head->flawed || (rc == 0 && mark.flawed);
 	return rc;
 }
 
@@ -81,4 +82,12 @@ int near_has_stop(struct log_disk *disk, int handle, uint64_t position)
 	char bytes[NEAR_STOP_SIZE];
 	const ssize_t size = pages_read(disk, handle, bytes, sizeof bytes, position, true);
 	return size < 0 ? (int)size : size == sizeof bytes && memcmp(bytes, NEAR_STOP, sizeof bytes) == 0;
+}
+
+bool near_may_be_cell(uint64_t position, const unsigned char *bytes, uint32_t size)
+{
+	const uint32_t begin = position % LOG_CELL_SLOT_SIZE, checksum = LOG_CELL_SLOT_SIZE - 4;
+	const uint32_t from = MAX(begin, STORE_SLOT_USED), to = MIN(begin + size, checksum);
+	return position % PAGES_SIZE >= PAGES_SIZE - LOG_CELL_SIZE && (begin > 0 || memcmp(bytes, "CELL", 4) == 0) &&
+	       (from >= to || are_zeros(bytes + (from - begin), to - from));
 }

@@ -56,5 +56,7 @@ int near_read(struct log_disk *disk, int handle, const struct store_mark *head, 
 int near_write_stop(struct log_disk *disk, int handle, uint64_t position);
 /* Returns 1 if the stop marker is at `position`, 0 if not, or the disk's error. */
 int near_has_stop(struct log_disk *disk, int handle, uint64_t position);
+/* Whether bytes at a position, which end in the same sector, may be left of a near cell. */
+bool near_may_be_cell(uint64_t position, const unsigned char *bytes, uint32_t size);
 
 #endif

@@ -171,6 +171,20 @@ static int pass_over(struct walk *walk)
 	return 0;
 }
 
+/* Returns -ENODATA if the next frame is one that was cut, and is back only because the disk has lost later writes. */
+static int expect_current(struct walk *walk)
+{
+	struct frame_header header;
+	const unsigned char *bytes;
+	const uint32_t *dropped = walk->recovery->history.dropped;
+	bool current = true;
+	int rc = dropped[0] == 0 ? 0 : store_scan_header(&walk->scan, &header, &bytes);
+	for (size_t i = 0; rc == 0 && i < STORE_DROPPED_MAX && dropped[i] != 0; i++)
+		if (header.shown.chain == dropped[i])
+			rc = leads_to_goal(walk, walk->scan.position, &walk->scan.tail, &current);
+	return rc == 0 && !current ? -ENODATA : rc;
+}
+
 /* Takes what stands next. -ENODATA at the end. */
 static int step(struct walk *walk)
 {
@@ -180,7 +194,9 @@ static int step(struct walk *walk)
 	bool below = walk->scan.tail.entry < recovery->goal.entry;
 	if (!below && !recovery->beyond)
 		return -ENODATA;
-	int rc = store_scan_next(&walk->scan, &header, &bytes);
+	int rc = below ? expect_current(walk) : 0;
+	if (rc == 0)
+		rc = store_scan_next(&walk->scan, &header, &bytes);
 	if (rc == 0 && !below && recovery->beyond_cb != NULL)
 		rc = recovery->beyond_cb(bytes, header.shown.size, walk->scan.position, recovery->arg);
 	if (rc == 0)

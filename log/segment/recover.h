@@ -18,6 +18,7 @@ struct recovery {
 	struct log_tail goal;   /* what must be there */
 	uint64_t goal_position; /* of its end, 0 when not known */
 	bool beyond;            /* go on past the goal, to the last valid frame */
+	struct store_history history; /* a frame that it names is damage, unless it leads to the goal */
 	/* Called for each entry, in order: its term and type; those without a header have LOG_RECORDS, and the term before
 	 * them, unless they are the goal. NULL allowed. Non-zero ends the recovery with that. */
 	int (*entry_cb)(uint64_t entry, uint64_t term, enum log_type type, void *arg);

@@ -1,6 +1,7 @@
 #include "log/segment/settle.h"
 
 #include "log/pages.h"
+#include "log/segment/tear.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -53,6 +54,22 @@ int settle_finish(struct settle *settle, int rc)
 	return rc;
 }
 
+/* The frames past the mark are durable now, and may be acknowledged. So the mark must cover them, even if no round
+ * follows. It then names no near cell, which the wipe would destroy. */
+static int advance_mark(struct log_disk *disk, struct log_segment *segment, const struct store_mark *mark)
+{
+	const struct store_mark whole = {.tail = segment->end,
+	                                 .position = segment->position,
+	                                 .size = mark->size,
+	                                 .end = mark->end,
+	                                 .history = segment->history};
+	segment->marked = whole.tail.entry;
+	if (mark->position == whole.position && mark->intent.entry == 0 && !mark->near && !mark->flawed)
+		return 0;
+	const int rc = store_write_mark(disk, segment->handle, &segment->mark, &whole);
+	return rc == 0 ? disk->sync(disk, segment->handle) : rc;
+}
+
 int settle_end(struct log_disk *disk, struct log_segment *segment, const struct store_mark *mark, bool lost,
                bool near_lost)
 {
@@ -65,5 +82,9 @@ int settle_end(struct log_disk *disk, struct log_segment *segment, const struct 
 		rc = store_wipe(disk, segment->handle, segment->position);
 	if (rc == 0 && mark->near)
 		rc = near_write_stop(disk, segment->handle, segment->position);
-	return rc == 0 ? disk->sync(disk, segment->handle) : rc;
+	if (rc == 0)
+		rc = disk->sync(disk, segment->handle);
+	if (rc == 0)
+		rc = advance_mark(disk, segment, mark);
+	return rc == 0 && segment->history.blank ? tear_wipe(disk, segment) : rc;
 }

@@ -5,6 +5,7 @@
 #include "log/pages.h"
 #include "log/segment/tail.h"
 
+#include <assert.h>
 #include <errno.h>
 
 #define STORE_MAGIC 0x524f5453474f4c43u /* "CLOGSTOR" */
@@ -16,7 +17,14 @@
 #define MARK_END_BITS 3u
 #define MARK_NEAR 4u
 #define MARK_SIZE_BITS (~(MARK_END_BITS | MARK_NEAR))
+#define EXTRA_BLANK (TAIL_SIZE - 4) /* in the slot's extra bytes, where the intent has zeros */
+#define EXTRA_SIZE (TAIL_SIZE + 4 * STORE_DROPPED_MAX)
 #define SCAN_PIECE (1u << 20)
+/* Bytes of zeros written at a time. The kernel caches a write in pages as large as the write, and walks all blocks of such a
+ * page whenever a round changes or syncs one of them. */
+#define ZEROS_SIZE (32u << 10)
+
+static_assert(16 + MARK_SIZE + EXTRA_SIZE <= STORE_SLOT_USED, "a slot's head, value and extra bytes");
 
 static void encode_head(unsigned char *head, const struct log_tail *base)
 {
@@ -31,6 +39,35 @@ static void encode_mark(unsigned char *value, const struct store_mark *mark)
 	tail_encode(value, &mark->tail);
 	put_u32(value + MARK_END, ((uint32_t)mark->size & MARK_SIZE_BITS) | (mark->near ? MARK_NEAR : 0) | mark->end);
 	put_u64(value + TAIL_SIZE, mark->position);
+}
+
+static void encode_extra(unsigned char *extra, const struct store_mark *mark)
+{
+	tail_encode(extra, &mark->intent);
+	put_u32(extra + EXTRA_BLANK, mark->history.blank);
+	for (size_t i = 0; i < STORE_DROPPED_MAX; i++)
+		put_u32(extra + TAIL_SIZE + 4 * i, mark->history.dropped[i]);
+}
+
+static void decode_extra(const unsigned char *extra, struct store_mark *mark)
+{
+	tail_decode(extra, &mark->intent);
+	mark->history.blank = take_u32(extra + EXTRA_BLANK) & 1;
+	for (size_t i = 0; i < STORE_DROPPED_MAX; i++)
+		mark->history.dropped[i] = take_u32(extra + TAIL_SIZE + 4 * i);
+}
+
+void store_note_dropped(struct store_history *history, uint32_t chain)
+{
+	memmove(history->dropped + 1, history->dropped, sizeof history->dropped - sizeof chain);
+	history->dropped[0] = chain;
+}
+
+bool store_is_blank(struct log_disk *disk, int handle)
+{
+	unsigned char magic[sizeof STORE_MAGIC];
+	const ssize_t count = disk->read(disk, handle, magic, sizeof magic, 0, true);
+	return count >= 0 && are_zeros(magic, (size_t)count);
 }
 
 /* A disk of one page, so that the first mark is encoded by the same code as all others. */
@@ -111,10 +148,13 @@ int store_write_head(struct log_disk *disk, int handle, const struct log_tail *b
 
 int store_read_mark_at(struct log_disk *disk, int handle, uint64_t at, struct log_cell *cell, struct store_mark *mark)
 {
-	unsigned char value[MARK_SIZE];
-	int rc = log_cell_read(cell, disk, handle, at, value, sizeof value);
+	unsigned char value[MARK_SIZE], extra[EXTRA_SIZE];
+	int rc = log_cell_read_extra(cell, disk, handle, at, value, sizeof value,
+	                             (struct log_cell_extra){extra, sizeof extra});
 	if (rc != 0)
 		return rc == -ENODATA ? -EBADMSG : rc;
+	decode_extra(extra, mark);
+	mark->flawed = cell->flawed;
 	tail_decode(value, &mark->tail);
 	mark->position = take_u64(value + TAIL_SIZE);
 	mark->size = take_u32(value + MARK_END) & MARK_SIZE_BITS;
@@ -127,9 +167,11 @@ int store_read_mark_at(struct log_disk *disk, int handle, uint64_t at, struct lo
 int store_write_mark_at(struct log_disk *disk, int handle, uint64_t at, struct log_cell *cell,
                         const struct store_mark *mark)
 {
-	unsigned char value[MARK_SIZE];
+	unsigned char value[MARK_SIZE], extra[EXTRA_SIZE];
 	encode_mark(value, mark);
-	return log_cell_write(cell, disk, handle, at, value, sizeof value);
+	encode_extra(extra, mark);
+	return log_cell_write_extra(cell, disk, handle, at, value, sizeof value,
+	                            (struct log_cell_extra){extra, sizeof extra});
 }
 
 int store_read_mark(struct log_disk *disk, int handle, struct log_cell *cell, struct store_mark *mark)
@@ -158,6 +200,17 @@ int store_wipe(struct log_disk *disk, int handle, uint64_t position)
 		return rc;
 	size -= position;
 	return pages_write(disk, handle, zeros, size < sizeof zeros ? (size_t)size : sizeof zeros, position);
+}
+
+int store_write_zeros(struct log_disk *disk, int handle, uint64_t from, uint64_t to)
+{
+	static unsigned char zeros[ZEROS_SIZE]; /* never written: no memory is taken for it */
+	int rc = 0;
+	for (uint64_t position = from; rc == 0 && position < to; position += ZEROS_SIZE) {
+		uint64_t left = to - position;
+		rc = pages_write(disk, handle, zeros, left < ZEROS_SIZE ? left : ZEROS_SIZE, position);
+	}
+	return rc;
 }
 
 int store_scan_begin(struct store_scan *scan, struct log_disk *disk, int handle, const struct log_tail *base,

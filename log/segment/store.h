@@ -10,15 +10,15 @@
  * missing, so another member can repair it.
  *
  * The mark is written with the next frames under the same sync, and once more when the log falls idle, so it lags by
- * one round. A start wipes a torn tail. Anything invalid below the mark, or in an earlier store, is damage: it is never
+ * one round. A start drops an invalid frame past the mark, and judges whether it was torn or damaged (tear.h). Anything invalid below the mark, or in an earlier store, is damage: it is never
  * cut off, and later records keep their offsets. See recover.h and settle.h for a start, and log.h for repairs.
  * In writing/, truncate.c, trim.c and install.h each order their steps so that a crash at any point leaves a log that
  * opens.
  *
  * A store gets its space before a frame is written to it, so on a full disk the append is refused and no write fails.
  * For small rounds the log writes zeros ahead, so that a sync changes no metadata. From LOG_LARGE_ROUND_SIZE on it
- * calls posix_fallocate, because zeros would double the bytes written. A trimmed store is reused as it is. On a
- * copy-on-write filesystem, none of this guarantees the space. */
+ * calls posix_fallocate, because zeros would double the bytes written. Then, and on a full disk, a trimmed
+ * store is reused as it is. On a copy-on-write filesystem, none of this guarantees the space. */
 #ifndef CLOG_LOG_SEGMENT_STORE_H
 #define CLOG_LOG_SEGMENT_STORE_H
 
@@ -33,9 +33,20 @@ enum store_end {
 	STORE_OPEN,       /* nothing, as far as is known */
 	STORE_CONTINUED,  /* another store */
 	STORE_SHORTENED,  /* the end of a file that was longer, or a near mark that is lost */
-	STORE_UNREADABLE, /* a page that could not be read; or the mark's own was such a page */
+	STORE_UNREADABLE, /* a page that could not be read, or a damaged write; or the mark's page was unreadable */
 };
 _Static_assert(STORE_UNREADABLE == 3, "other versions use these numbers, and the next bit is the flag near");
+
+#define STORE_DROPPED_MAX 4U /* dropped frames that a store's history names */
+#define STORE_SLOT_USED 144U /* bytes at the beginning of a mark's slot; zeros follow, up to its checksum */
+
+/* What a store has held besides its frames. All zeros: nothing is known. */
+struct store_history {
+	bool blank; /* it has only zeros after its frames (tear.h) */
+	/* The header checksums of the frames at which it was last cut, newest first. If the disk loses the writes that
+	 * have replaced such a frame, it is valid again, and follows the frames before it. */
+	uint32_t dropped[STORE_DROPPED_MAX];
+};
 
 /* What is known to be durable: the log up to an end, which is at a position of the store. */
 struct store_mark {
@@ -44,7 +55,14 @@ struct store_mark {
 	uint64_t size; /* that the file has at least */
 	enum store_end end;
 	bool near; /* there may be a later one ahead of the frames (near.h) */
+	struct log_tail intent; /* the end of the frames that were written with this mark; zeros: none, or not known */
+	struct store_history history;
+	bool flawed; /* only in memory: the cell's other slot was invalid when this was read */
 };
+
+void store_note_dropped(struct store_history *history, uint32_t chain);
+/* Whether a store that is about to be used has only zeros. A reused one still has its head. */
+bool store_is_blank(struct log_disk *disk, int handle);
 
 /* Fills the first page: the head for a segment that follows base, and a mark that nothing is durable yet. */
 void store_encode_page(unsigned char page[STORE_FRAMES], const struct log_tail *base, struct log_cell *mark);
@@ -76,6 +94,9 @@ int store_settle_mark(struct log_disk *disk, int handle, const struct log_cell *
  * when the one that is written over it is torn. Zeros that are read there may not be on the disk: they are written all
  * the same. Durable after the next sync. */
 int store_wipe(struct log_disk *disk, int handle, uint64_t position);
+
+/* Writes zeros from one position to another. */
+int store_write_zeros(struct log_disk *disk, int handle, uint64_t from, uint64_t to);
 
 /* One pass over the frames of a store. */
 struct store_scan {

@@ -1,5 +1,6 @@
 #include "log/writing/install.h"
 
+#include "log/reading/read.h"
 #include "log/segment/tail.h"
 #include "log/writing/base.h"
 #include "log/writing/job.h"
@@ -142,7 +143,15 @@ int install_drop(struct log *log, const struct listing *listing, struct clog_err
 
 /* ---- The job ------------------------------------------------------------------------------------------------------ */
 
-static int check_install(const struct log *log, const struct log_install *install, struct clog_error *err)
+/* Whether the log has the entry with that term. Where the entry's header is damaged, the term may be a guess. */
+static bool has_entry(struct log *log, const struct log_tail *end)
+{
+	struct frame_header header;
+	return end->entry <= log->tail.entry && log_term(log, end->entry) == end->term &&
+	       (end->entry == log->tail.entry || read_frame_header(log, end->entry, &header) != -EBADMSG);
+}
+
+static int check_install(struct log *log, const struct log_install *install, struct clog_error *err)
 {
 	const struct log_tail *base = &install->base;
 	struct log_tail before;
@@ -158,7 +167,7 @@ static int check_install(const struct log *log, const struct log_install *instal
 		                      "after entry %llu, at offset %llu)",
 		                      log->path, (unsigned long long)base->entry, (unsigned long long)before.entry,
 		                      (unsigned long long)stat.first_offset);
-	if (base->entry <= log->tail.entry && log_term(log, base->entry) == base->term)
+	if (has_entry(log, base))
 		return clog_error_set(err, -EINVAL,
 		                      "%s: cannot install a snapshot at entry %llu: the log already has that entry",
 		                      log->path, (unsigned long long)base->entry);
@@ -265,6 +274,7 @@ static int make_store(struct log_job *job)
 	if (rc >= 0)
 		rc = disk->size(disk, job->handle, &mark.size);
 	job->store_size = MAX(mark.size, STORE_FRAMES);
+	mark.history.blank = job->mark.history.blank = rc == 0 && store_is_blank(disk, job->handle);
 	if (rc == 0)
 		rc = store_write_page(disk, job->handle, &job->base, &mark, &job->mark_cell);
 	if (rc == 0)
@@ -324,6 +334,7 @@ void job_end_install(struct log *log, struct log_job *job)
 	segment->there = job->store_size;
 	segment->bare = job->takes_prepared && log->prepared_bare ? STORE_FRAMES : 0;
 	segment->mark = job->mark_cell;
+	segment->history = job->mark.history;
 	log->stale_index = job->base.entry;
 	log->no_space = false;
 }

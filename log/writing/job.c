@@ -63,16 +63,17 @@ static bool mark_is_behind(const struct log *log, const struct log_segment *segm
 }
 
 /* The durable mark names what was durable before this job: it is written under the sync that the new frames need
- * anyway. */
+ * anyway. Every round writes one, since it also names the round's own end (segment/tear.h). */
 static void plan_mark(const struct log *log, struct job_step *step, uint32_t position)
 {
 	const struct log_segment *segment = step->segment;
 	const struct log_frame *next = log_pending_frame(log, log->durable.entry + 1);
-	step->marks = mark_is_behind(log, segment);
+	step->marks = true;
 	/* The scrub sets `marked` to 0 for a head that has to be written again. */
 	step->may_be_near = segment->marked > 0 && next != NULL &&
 	                    log_frame_header(next)->version >= NEAR_FRAME_VERSION;
-	step->mark = (struct store_mark){.tail = log->durable, .position = position, .size = segment->there};
+	step->mark = (struct store_mark){
+		.tail = log->durable, .position = position, .size = segment->there, .history = segment->history};
 }
 
 static int plan_step(struct log *log, struct log_job *job, struct log_segment *segment, uint32_t position)
@@ -120,6 +121,7 @@ static int plan_write(struct log *log, struct log_job *job)
 		job->pieces[job->piece_count++] = (struct job_piece){
 			.bytes = frame_bytes(pending->frame), .size = frame_size, .position = pending->position};
 		job->steps[job->step_count - 1].piece_count++;
+		job->steps[job->step_count - 1].mark.intent = pending->after;
 	}
 	count_round(log, size);
 	return 0;
@@ -325,8 +327,9 @@ static void end_step(struct log *log, const struct job_step *step)
 	step->segment->near = step->near;
 	step->segment->there = step->there;
 	step->segment->bare = step->bare;
-	if (step->marks)
-		step->segment->marked = step->mark.tail.entry;
+	step->segment->history = step->mark.history;
+	if (step->create || step->marks)
+		step->segment->marked = step->create ? step->mark.intent.entry : step->mark.tail.entry;
 	for (size_t i = 0; i < step->piece_count; i++) {
 		struct pending *pending = &log->pending[log->pending_first++];
 		log->durable = pending->after;

@@ -91,7 +91,7 @@ struct log_job {
 	uint64_t *old; /* first entries of the segments on the disk that go */
 	size_t old_count;
 	struct log_cell mark_cell; /* of the new store */
-	uint64_t store_size;       /* of its file */
+	uint64_t store_size;       /* of its file; JOB_TRUNCATE: where the old frames end */
 
 	/* JOB_TRIM; JOB_PREPARE: cell, of the base */
 	struct log_tail base;

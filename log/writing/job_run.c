@@ -10,26 +10,11 @@
 #include <stdio.h>
 #include <string.h>
 
-/* Bytes of zeros written at a time. The kernel caches a write in pages as large as the write, and walks all blocks of such a
- * page whenever a round changes or syncs one of them. */
-#define ZEROS_SIZE (32u << 10)
 #define GROW_SIZE (1u << 20) /* bytes that a store gets at a time if it was not prepared, or prepared without zeros */
 
 int job_fail(struct log_job *job, const char *path, const char *what, int rc)
 {
 	return clog_error_set(&job->error, rc, "%s: %s failed: %s", path, what, strerror(-rc));
-}
-
-/* Writes zeros: bytes that are really there, and not only in the file's size. */
-static int write_zeros(struct log_disk *disk, int handle, uint64_t from, uint64_t to)
-{
-	static unsigned char zeros[ZEROS_SIZE]; /* never written: no memory is taken for it */
-	int rc = 0;
-	for (uint64_t position = from; rc == 0 && position < to; position += ZEROS_SIZE) {
-		uint64_t left = to - position;
-		rc = pages_write(disk, handle, zeros, left < ZEROS_SIZE ? left : ZEROS_SIZE, position);
-	}
-	return rc;
 }
 
 /* Gives a file its space on the disk up to an end. Zeros make each later sync cheaper, because it changes nothing but data. They
@@ -38,7 +23,7 @@ static int extend(const struct log_job *job, struct log_disk *disk, int handle, 
 {
 	const int rc = job->large && disk->resize != NULL ? disk->resize(disk, handle, to) : -EOPNOTSUPP;
 	*bare = rc != -EOPNOTSUPP;
-	return *bare ? rc : write_zeros(disk, handle, from, to);
+	return *bare ? rc : store_write_zeros(disk, handle, from, to);
 }
 
 /* Grows a store that is to hold frames up to an end, to a size or the next step above it. */
@@ -61,7 +46,6 @@ static int grow(const struct log_job *job, struct log_disk *disk, struct job_ste
 		return rc;
 	/* The new size is durable, and the mark has to know it before frames rely on it (end.h). */
 	step->there = step->mark.size = wanted;
-	step->marks = !step->create;
 	return 0;
 }
 
@@ -72,7 +56,7 @@ static int zero_ahead(struct log_job *job, struct job_step *step, uint64_t end)
 		return 0;
 	const uint64_t wanted = (end / GROW_SIZE + 1) * GROW_SIZE, to = wanted < step->there ? wanted : step->there;
 	step->bare = to < step->there ? to : 0;
-	return write_zeros(reserve_disk(&job->reserve), step->handle, end, to);
+	return store_write_zeros(reserve_disk(&job->reserve), step->handle, end, to);
 }
 
 /* Sees to it that the disk has room for all of a store up to an end, and some more, before anything counts on it: a write
@@ -111,6 +95,7 @@ static int open_source(struct log_job *job, struct job_step *step, char source[P
 	if (step->handle < 0)
 		return job_fail(job, source, "open", step->handle);
 	unsigned char page[STORE_FRAMES];
+	step->mark.history.blank = store_is_blank(disk, step->handle);
 	store_encode_page(page, &step->base, &step->cell);
 	int rc = disk->write(disk, step->handle, page, sizeof page, 0);
 	return rc == 0 ? 0 : job_fail(job, source, "write", rc);
@@ -139,11 +124,12 @@ static int write_frames(struct log_job *job, struct job_step *step, const struct
 	for (size_t i = 0; rc == 0 && i < step->piece_count; i++)
 		rc = pages_write(disk, step->handle, pieces[i].bytes, pieces[i].size, pieces[i].position);
 	pages_set_patience(0);
-	/* Only now is it known how large a new store is. */
-	if (rc == 0 && step->create)
-		rc = store_settle_mark(
-			disk, step->handle, &step->cell,
-			&(struct store_mark){.tail = step->base, .position = STORE_FRAMES, .size = step->there});
+	/* Only now is it known how large a new store is. Its frames are durable before it has its name, so both slots of
+	 * its mark may cover them. */
+	const struct store_mark whole = {
+		.tail = step->mark.intent, .position = end, .size = step->there, .history = step->mark.history};
+	for (int i = 0; rc == 0 && step->create && i < 2; i++)
+		rc = store_write_mark(disk, step->handle, &step->cell, &whole);
 	if (rc != 0)
 		return job_fail(job, path, "write", rc);
 	rc = disk->sync(disk, step->handle);

@@ -138,7 +138,9 @@ int job_plan_trim(struct log *log, struct log_job **job)
 		bool taken = log->write != NULL && log->write->takes_prepared;
 		made->segment = first;
 		made->unread = first->pins == 0;
-		made->recycle = !log->prepared && !taken && made->unread;
+		/* Small rounds get a blank store instead, in which damage cannot pass for a tear (segment/tear.h). */
+		made->recycle = !log->prepared && !taken && made->unread &&
+		                (made->large || log->no_space || made->reserve.small);
 		made->stale_index = log->stale_index;
 		first->pins++;
 		memmove(log->segments, log->segments + 1, --log->segment_count * sizeof *log->segments);

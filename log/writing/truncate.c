@@ -1,8 +1,8 @@
 /* Cutting the tail.
  *
  * On the disk, in an order in which every step leaves a log that opens: the segments after the one that is cut are
- * deleted, the last one first, each after the one before it has stopped naming it (end.h); then the durable mark is lowered, and synced; only then is the first frame that is gone
- * overwritten, so that no start finds it again. */
+ * deleted, the last one first, each after the one before it has stopped naming it (end.h); then the durable mark is lowered, and synced; only then are the frames that are gone
+ * overwritten, so that no start finds them again. */
 #include "log/pages.h"
 #include "log/segment/end.h"
 #include "log/segment/tail.h"
@@ -13,6 +13,7 @@
 #include <limits.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 /* The log's end just after an entry of a segment, which is pinned and whose index is in memory. */
 static int tail_after(const struct log *log, const struct log_segment *segment, uint64_t entry, struct log_tail *tail)
@@ -92,8 +93,10 @@ static int load_mark(const struct log *log, struct log_segment *segment)
 	if (!segment->created || segment->mark.generation > 0)
 		return 0;
 	int rc = store_read_mark(log->disk, segment->handle, &segment->mark, &mark);
-	if (rc == 0)
+	if (rc == 0) {
 		segment->marked = mark.tail.entry;
+		segment->history = mark.history;
+	}
 	if (rc != 0 && rc != -EBADMSG && rc != LOG_CELL_UNREADABLE)
 		return rc;
 	return log->disk->size(log->disk, segment->handle, &segment->there);
@@ -130,10 +133,12 @@ static int truncate_log(struct log *log, uint64_t entry, struct log_job *job)
 		job->segment = NULL;
 		return rc;
 	}
+	job->store_size = MIN(segment->position + NEAR_STOP_SIZE, segment->there);
 	drop_pending(log, entry);
 	cut_segment(log, segment, &tail);
 	job->cell = segment->mark;
-	job->mark = (struct store_mark){.tail = tail, .position = segment->position, .size = segment->there};
+	job->mark = (struct store_mark){
+		.tail = tail, .position = segment->position, .size = segment->there, .history = segment->history};
 	/* What is only in memory needs nothing of the disk. */
 	if (!written) {
 		segment->pins--;
@@ -215,11 +220,31 @@ static int delete_segments(struct log_job *job)
 	return 0;
 }
 
+/* Notes the first frame that is cut in the store's history. */
+static int note_dropped(struct log_job *job)
+{
+	unsigned char bytes[FRAME_HEADER_SIZE] = {0};
+	struct frame_header header;
+	const ssize_t count = pages_read(job->disk, job->handle, bytes, sizeof bytes, job->mark.position, true);
+	if (frame_decode_header(bytes, &header) == 0)
+		store_note_dropped(&job->mark.history, header.shown.chain);
+	return count < 0 ? (int)count : 0;
+}
+
+/* Keeps a blank store blank (segment/tear.h), unless the disk has no room for that. */
+static int wipe_rest(struct log_job *job)
+{
+	const uint64_t from = job->mark.position + FRAME_HEADER_SIZE;
+	const int rc = job->mark.history.blank ? store_write_zeros(job->disk, job->handle, from, job->store_size) : 0;
+	job->mark.history.blank = job->mark.history.blank && rc == 0;
+	return log_lacks(rc) ? 0 : rc;
+}
+
 static int lower_mark(struct log_job *job, const char *path)
 {
 	static const unsigned char zeros[FRAME_HEADER_SIZE];
 	struct log_disk *disk = job->disk;
-	int rc = 0;
+	int rc = note_dropped(job);
 	/* Twice: neither slot may name what is gone, or the other's rot would call for it. */
 	for (int i = 0; rc == 0 && i < 2; i++) {
 		rc = store_write_mark(disk, job->handle, &job->cell, &job->mark);
@@ -228,6 +253,8 @@ static int lower_mark(struct log_job *job, const char *path)
 	}
 	if (rc == 0)
 		rc = pages_write(disk, job->handle, zeros, sizeof zeros, job->mark.position);
+	if (rc == 0)
+		rc = wipe_rest(job);
 	if (rc == 0)
 		rc = disk->sync(disk, job->handle);
 	return rc == 0 ? 0 : job_fail(job, path, "truncating the segment", rc);
@@ -261,6 +288,7 @@ void job_end_truncate(struct log *log, struct log_job *job)
 		segment->mark = job->cell;
 		segment->near = (struct near){0};
 		segment->marked = job->mark.tail.entry;
+		segment->history = job->mark.history;
 	}
 	if (job->handle >= 0)
 		log->disk->close(log->disk, job->handle);

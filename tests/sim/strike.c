@@ -76,11 +76,6 @@ static bool survey(struct store *store, struct node *node)
 	return store->count > 0 && tail.entry == node->durable;
 }
 
-static bool are_zeros(const unsigned char *bytes, size_t size)
-{
-	return size == 0 || (bytes[0] == 0 && memcmp(bytes, bytes + 1, size - 1) == 0);
-}
-
 void strike_survey(struct node *node, bool *torn, bool *reused)
 {
 	static struct store store;
@@ -138,14 +133,17 @@ static bool make_bytes(struct node *node, const char *path, enum harm harm, size
 	return true;
 }
 
-/* Whether some sector's share of a frame past the mark is zeros. */
-static bool has_blank_share(const struct store *store, const unsigned char *bytes)
+/* Whether some sector's share of a frame past the mark is zeros; or the frame's beginning is gone where a near cell may
+ * have been. */
+static bool has_blank_share(const struct store *store, const unsigned char *bytes, bool cells)
 {
 	for (size_t i = 0; i < store->count; i++)
 		for (size_t at = store->positions[i], to; at >= store->mark.position && at < store->positions[i + 1];
 		     at = to) {
 			to = MIN(store->positions[i + 1], (at / MEMORY_SECTOR_SIZE + 1) * MEMORY_SECTOR_SIZE);
-			if (are_zeros(bytes + at, to - at))
+			const bool in_cell = at % MEMORY_PAGE_SIZE >= MEMORY_PAGE_SIZE - LOG_CELL_SIZE;
+			if (are_zeros(bytes + at, to - at) ||
+			    (cells && in_cell && at == store->positions[i] && !frame_has_magic(bytes + at)))
 				return true;
 		}
 	return false;
@@ -165,12 +163,12 @@ static bool looks_torn(const struct store *store, enum harm harm, const unsigned
 	if (!differ(store, bytes, mark, end))
 		return false;
 	if (harm == FLIP)
-		return has_blank_share(store, bytes) && !has_blank_share(store, store->bytes);
+		return has_blank_share(store, bytes, false) && !has_blank_share(store, store->bytes, false);
 	if (!keeps_mark)
 		return harm == LOST_WRITE;
 	if (differ(store, bytes, MAX(STORE_FRAMES, mark - mark % MEMORY_PAGE_SIZE), mark))
 		return false;
-	return harm != GARBAGE || store->reused || has_blank_share(store, bytes);
+	return harm != GARBAGE || store->reused || has_blank_share(store, bytes, true);
 }
 
 /* ---- Striking ---- */

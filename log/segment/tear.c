@@ -1,0 +1,141 @@
+#include "log/segment/tear.h"
+
+#include "log/frame/flaw.h"
+#include "log/pages.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <sys/param.h>
+
+#define SECTOR_SIZE 512U
+#define SHORT_WRITE_ZEROS 32U     /* at a frame's end; its runs and padding end with fewer */
+#define WIPE_PIECE (32U << 10)    /* bytes that are read at a time */
+#define WIPE_GAP_SIZE (1U << 20)  /* so many zeros in a row end the search for remains of a torn write */
+
+/* The first frame that is not valid. */
+struct suspect {
+	unsigned char *bytes; /* zeros past the file's end */
+	uint32_t size;        /* FRAME_HEADER_SIZE if its header is not valid either */
+	uint64_t position;
+	bool has_header;
+	struct frame_header header;
+};
+
+static int load(struct suspect *suspect, struct log_disk *disk, int handle, uint32_t size)
+{
+	free(suspect->bytes);
+	suspect->bytes = calloc(size, 1);
+	suspect->size = size;
+	if (suspect->bytes == NULL)
+		return -ENOMEM;
+	const ssize_t count = pages_read(disk, handle, suspect->bytes, size, suspect->position, true);
+	return count < 0 ? (int)count : 0;
+}
+
+/* The frame's share of the sector with that place. */
+static struct flaw_span share_of(const struct suspect *suspect, uint32_t place)
+{
+	const uint64_t sector = (suspect->position + place) / SECTOR_SIZE * SECTOR_SIZE;
+	return (struct flaw_span){sector > suspect->position ? (uint32_t)(sector - suspect->position) : 0,
+	                          (uint32_t)MIN(sector + SECTOR_SIZE - suspect->position, suspect->size)};
+}
+
+static bool is_blank(const struct suspect *suspect, uint32_t place)
+{
+	struct flaw_span share = share_of(suspect, place);
+	if (share.begin == 0 && memcmp(suspect->bytes, NEAR_STOP, NEAR_STOP_SIZE) == 0)
+		share.begin = NEAR_STOP_SIZE;
+	return are_zeros(suspect->bytes + share.begin, share.end - share.begin);
+}
+
+/* Whether that share is what a blank store may have had there. */
+static bool is_unwritten(const struct suspect *suspect, uint32_t place)
+{
+	const struct flaw_span share = share_of(suspect, place);
+	return is_blank(suspect, place) ||
+	       ((share.begin > 0 || !frame_has_magic(suspect->bytes)) &&
+	        near_may_be_cell(suspect->position + share.begin, suspect->bytes + share.begin, share.end - share.begin));
+}
+
+static bool may_be_torn(const struct suspect *suspect, struct flaw_span span)
+{
+	if (span.begin == span.end)
+		return false;
+	for (uint32_t place = span.begin; place < span.end; place += SECTOR_SIZE)
+		if (is_unwritten(suspect, place))
+			return true;
+	const uint32_t rest = MIN(span.end - 1, suspect->size - SHORT_WRITE_ZEROS);
+	return is_unwritten(suspect, span.end - 1) || are_zeros(suspect->bytes + rest, suspect->size - rest);
+}
+
+/* Rule 3 of tear.h. */
+static bool has_other_damage(const struct log *log, const struct log_segment *segment, const struct store_mark *latest)
+{
+	bool found = latest->flawed;
+	for (const struct log_damage *damage = log->damage; damage < log->damage + log->damage_count; damage++)
+		found = found || (damage->segment == segment->base.entry + 1 &&
+		                  damage->position + damage->size >= segment->position / PAGES_SIZE * PAGES_SIZE);
+	return found;
+}
+
+static void judge(struct log *log, struct log_segment *segment, const struct store_mark *latest,
+                  struct suspect *suspect)
+{
+	const struct log_tail *end = &segment->end;
+	const bool intended = latest->intent.entry > end->entry || latest->intent.term > end->term;
+	struct flaw flaw = {.first = {0, FRAME_HEADER_SIZE}};
+	struct log_tail last = *end;
+	uint32_t place;
+	if (suspect->has_header) {
+		flaw_find(suspect->bytes, &suspect->header, &flaw);
+		frame_advance(&suspect->header, &last);
+		store_note_dropped(&segment->history, suspect->header.shown.chain);
+	}
+	const bool one_bit = suspect->has_header ? flaw_is_one_bit(suspect->bytes, &suspect->header, &flaw, &place)
+	                                         : flaw_is_one_bit_of_header(suspect->bytes, end, &place);
+	if (!intended && !suspect->has_header && !one_bit)
+		return;
+	const bool torn = !latest->history.blank || may_be_torn(suspect, flaw.first) || may_be_torn(suspect, flaw.second);
+	last = intended ? latest->intent : last;
+	log->last_write = (struct log_last_write){.first_entry = end->entry + 1,
+	                                          .last_entry = MAX(last.entry, end->entry + 1),
+	                                          .first_offset = end->next_offset,
+	                                          .next_offset = MAX(last.next_offset, end->next_offset),
+	                                          .damaged = (one_bit && !is_blank(suspect, place)) || !torn ||
+	                                                     (intended && has_other_damage(log, segment, latest))};
+}
+
+int tear_judge(struct log *log, struct log_segment *segment, const struct store_mark *latest)
+{
+	struct suspect suspect = {.position = segment->position};
+	int rc = load(&suspect, log->disk, segment->handle, FRAME_HEADER_SIZE);
+	suspect.has_header = rc == 0 && frame_decode_header(suspect.bytes, &suspect.header) == 0 &&
+	                     frame_follows(&suspect.header, &segment->end);
+	if (suspect.has_header)
+		rc = load(&suspect, log->disk, segment->handle, suspect.header.shown.size);
+	if (rc == 0)
+		judge(log, segment, latest, &suspect);
+	free(suspect.bytes);
+	return rc;
+}
+
+int tear_wipe(struct log_disk *disk, struct log_segment *segment)
+{
+	unsigned char *piece = malloc(WIPE_PIECE);
+	ssize_t count = WIPE_PIECE;
+	int rc = piece == NULL ? -ENOMEM : 0;
+	uint64_t end = segment->position; /* of what was wiped */
+	for (uint64_t at = end; rc == 0 && count > 0 && at < end + WIPE_GAP_SIZE; at += (uint64_t)count) {
+		/* Not pages_read, which would wait for a bad page that nothing needs yet. */
+		count = disk->read(disk, segment->handle, piece, WIPE_PIECE, at, true);
+		if (count <= 0 || are_zeros(piece, (size_t)count))
+			continue;
+		end = at + (uint64_t)count;
+		rc = store_write_zeros(disk, segment->handle, at, end);
+	}
+	free(piece);
+	segment->history.blank = rc == 0 && count >= 0;
+	if (rc != 0 || end == segment->position)
+		return log_lacks(rc) ? 0 : rc;
+	return disk->sync(disk, segment->handle);
+}
