@@ -67,26 +67,15 @@ static bool take_adopted(struct cluster *cluster)
 	return sealed;
 }
 
-/* The machine is made again without the damage, which may have hidden a change of the members from Raft. */
-static void replay(struct cluster *cluster)
-{
-	const struct machine *machine = &cluster->machine;
-	struct clog_error err;
-	cluster_check(cluster, entries_replay(cluster, &err), err.text);
-	if (cluster->failure == 0)
-		cluster_check(cluster, core_learn_members(cluster->core, &machine->members, &machine->before),
-		              "out of memory while loading the list of cluster members");
-}
-
 void chore_done(struct cluster *cluster, struct log_job *job)
 {
 	struct clog_error err;
 	bool mend = mend_done(cluster, job), pack = job == cluster->storage.reclaim.job;
 	cluster->chores.out = false;
 	int rc = log_job_end(cluster->log, job, &err);
-	if (rc != 0 && mend)
+	if (rc != 0 && mend && !mend_expects(cluster, rc))
 		observe_event(OBSERVE_WARNING, "mend_failed", OBSERVE_TEXT("error", err.text));
-	else if (rc != 0)
+	else if (rc != 0 && !mend)
 		tell_failed(cluster, &err);
 	/* A member that waits for its archive writes nothing else, and would never notice that its disk has failed. */
 	if (pack && rc == -EIO)
@@ -97,10 +86,7 @@ void chore_done(struct cluster *cluster, struct log_job *job)
 	if (mend && rc == 0)
 		observe_event(OBSERVE_INFO, "log_mended", OBSERVE_NUMBER("durable", log_durable(cluster->log)));
 	if (rc == 0 && (mend || (cluster->scrub.out != NULL && cluster->scrub.out->recovered))) {
-		const struct log_term *terms;
-		size_t count = log_terms(cluster->log, &terms);
-		cluster_check(cluster, core_learn(cluster->core, terms, count),
-		              "out of memory while reloading the repaired log");
+		cluster_check(cluster, guesses_load_terms(cluster), "out of memory while reloading the repaired log");
 		groups_rosters_mended(cluster);
 	}
 	const struct log_damage *damage;
@@ -109,5 +95,5 @@ void chore_done(struct cluster *cluster, struct log_job *job)
 	                   (catalog_active(&cluster->logs.served) && log_stateless(cluster->log) != 0);
 	if (lacks && (take_adopted(cluster) || mend_take_untried(cluster) ||
 	              (cluster->peers.mend.suspect == 0 && log_damage(cluster->log, &damage) == 0)))
-		replay(cluster);
+		cluster_check(cluster, entries_replay(cluster, &err), err.text);
 }

@@ -150,6 +150,8 @@ static void give_on(struct cluster *cluster)
 
 void cluster_advance(struct cluster *cluster)
 {
+	if (cluster->failure == 0)
+		guesses_look(cluster);
 	if (cluster->failure != 0)
 		return;
 	look_at_members(cluster);
@@ -263,8 +265,9 @@ int cluster_start_core(struct cluster *cluster, struct clog_error *err)
 	                                     .ops = &core_ops,
 	                                     .arg = cluster};
 	const struct machine *machine = &cluster->machine;
-	struct core_state state = {
-		.term = cluster->vote.term, .vote = cluster->vote.vote, .waits = probation_on(cluster)};
+	struct core_state state = {.term = cluster->vote.term,
+	                           .vote = cluster->vote.vote,
+	                           .waits = probation_on(cluster) || cluster_lacks_members(cluster)};
 	struct core *idle = cluster->core;
 	struct machine base;
 	machine_init(&base);
@@ -291,6 +294,7 @@ int cluster_start_core(struct cluster *cluster, struct clog_error *err)
 
 int cluster_start(struct cluster *cluster, struct clog_error *err)
 {
+	cluster_note_voters(cluster);
 	/* With each start the vote's cell has a higher generation: a number for the messages of this life. */
 	int rc = cluster_save_vote(cluster, err);
 	if (rc == 0)
@@ -301,6 +305,8 @@ int cluster_start(struct cluster *cluster, struct clog_error *err)
 	presence_start(cluster);
 	reads_open(cluster);
 	rc = cluster_start_core(cluster, err);
+	if (rc == 0 && guesses_load_terms(cluster) != 0)
+		rc = clog_error_set(err, -ENOMEM, "out of memory");
 	if (rc != 0)
 		return rc;
 	/* A sole voter is already the leader here. */

@@ -49,21 +49,48 @@ static int reserve_step(struct cluster *cluster)
 	return 0;
 }
 
-static void add_step(struct cluster *cluster, const struct log_tail *after, const struct log_frame *frame)
+static void describe_step(struct step *step, const struct log_tail *after, const struct log_frame *frame)
 {
-	struct step step = {.after = *after};
 	struct control control;
 	const void *data;
 	uint32_t size;
-	step.records = log_frame_header(frame)->type == LOG_RECORDS && log_frame_count(frame) > 0;
+	step->after = *after;
+	step->unread = false;
+	step->records = log_frame_header(frame)->type == LOG_RECORDS && log_frame_count(frame) > 0;
 	if (log_frame_header(frame)->type == LOG_CONTROL && log_frame_count(frame) == 1) {
 		log_frame_item(frame, 0, &data, &size);
 		if (control_decode(data, size, &control) == 0 && control.type == CONTROL_TRIM) {
-			step.trim = true;
-			step.offset = control.offset;
+			step->trim = true;
+			step->offset = control.offset;
 		}
 	}
-	cluster->steps.all[cluster->steps.end++] = step;
+}
+
+static void add_step(struct cluster *cluster, const struct log_tail *after, const struct log_frame *frame)
+{
+	struct step *step = &cluster->steps.all[cluster->steps.end++];
+	*step = (struct step){0};
+	describe_step(step, after, frame);
+}
+
+struct step *entries_step(const struct cluster *cluster, uint64_t entry)
+{
+	const struct steps *steps = &cluster->steps;
+	const bool pending = entry > cluster->applied.entry && entry - cluster->applied.entry <= steps->end - steps->first;
+	return pending ? &steps->all[steps->first + (entry - cluster->applied.entry - 1)] : NULL;
+}
+
+void entries_reread(struct cluster *cluster, const struct log_frame *frame)
+{
+	struct log_tail after;
+	entries_tail_after(frame, &after);
+	struct step *step = entries_step(cluster, after.entry);
+	if (step != NULL && step->unread)
+		describe_step(step, &after, frame);
+	if (after.entry != cluster->applied.entry)
+		return;
+	cluster->applied.next_offset = after.next_offset;
+	cluster->applied.stream_size = after.stream_size;
 }
 
 static void cut_steps(struct cluster *cluster, uint64_t first)
@@ -83,7 +110,7 @@ static int load_step(struct cluster *cluster, uint64_t entry, struct log_tail *a
 	int rc = log_read_rows(cluster->log, entry, &frame, err);
 	if (rc == -EBADMSG) {
 		at->entry = entry;
-		cluster->steps.all[cluster->steps.end++] = (struct step){.after = *at};
+		cluster->steps.all[cluster->steps.end++] = (struct step){.after = *at, .unread = true, .guessed = true};
 		return 0;
 	}
 	if (rc != 0)
@@ -164,7 +191,12 @@ static int append(struct cluster *cluster, struct log_frame *frame)
 	groups_rosters_take(cluster, frame);
 	timeline_take(cluster, frame);
 	/* After the log, which asks for the machine before the entry when it begins a segment. */
-	return entries_take(cluster, frame);
+	rc = entries_take(cluster, frame);
+	/* A leader has made this member the only voter. The writer saves that before the entry. */
+	if (cluster->machine.members.entry == tail.entry && tail.term == core_term(cluster->core) &&
+	    machine_is_only_voter(&cluster->machine.members, cluster->identity.id))
+		cluster->vote.others_vote = false;
+	return rc;
 }
 
 /* Damage may have hidden where the last kept entry ends (load_step). A cut has read that entry, so now it is known. */
@@ -189,6 +221,7 @@ static int cut(struct cluster *cluster, uint64_t first)
 		             "the leader's log conflicts with entries that this member has already committed");
 		return -EBADMSG;
 	}
+	guesses_drop(cluster, first);
 	int rc = log_truncate_begin(cluster->log, first, &job, &err);
 	if (rc != 0)
 		return rc;
@@ -205,6 +238,8 @@ static int cut(struct cluster *cluster, uint64_t first)
 		return 0;
 	}
 	rc = entries_load_machine(cluster, first - 1, &err);
+	if (MUTANT(CUT_KEEPS_MEMBERS))
+		cluster->guesses.rebuilt = false;
 	force_cut(cluster, first);
 	groups_rosters_cut(cluster, first);
 	timeline_cut(cluster);
@@ -254,6 +289,7 @@ int entries_install(void *arg)
 	                              .state_size = message->size};
 	struct log_job *job;
 	struct clog_error err;
+	guesses_drop(cluster, install.base.entry);
 	int rc = log_install_begin(cluster->log, &install, &job, &err);
 	if (rc != 0)
 		return rc;

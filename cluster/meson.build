@@ -12,7 +12,7 @@ endif
 
 # Built again for the simulator and the mutants, with what may be wrong in it (mutant.h).
 cluster_sources = files(
-  'audit.c', 'chore.c', 'cluster.c', 'entries.c', 'features.c', 'gently.c', 'inspect.c', 'loop.c', 'open.c', 'ops.c',
+  'audit.c', 'chore.c', 'cluster.c', 'entries.c', 'guesses.c', 'features.c', 'gently.c', 'inspect.c', 'loop.c', 'open.c', 'ops.c',
   'replay.c', 'timers.c',
   'append/answer.c', 'append/append.c', 'append/batch.c', 'append/due.c', 'append/forward.c', 'append/ids.c',
   'append/ids_log.c', 'append/level.c', 'append/place.c', 'append/produce.c', 'append/propose.c', 'append/receipts.c',

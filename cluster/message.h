@@ -120,6 +120,7 @@ struct message_result {
 struct message_fetch {
 	uint64_t first_entry, last_entry;
 	uint32_t count; /* of the answer; 0: none are here */
+	bool uncommitted; /* request: uncommitted entries will do. Answer: these are. Not in version 0.7.0 and before */
 };
 
 struct message_alive {

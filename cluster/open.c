@@ -236,7 +236,7 @@ int open_check_membership(const struct cluster *cluster, struct clog_error *err)
 	const struct machine *machine = &cluster->machine;
 	uint64_t id = cluster->identity.id;
 	if (cluster->members.seed_count > 0 && !cluster->members.bootstrap && machine->cluster == id &&
-	    machine->members.count == 1)
+	    machine->members.count == 1 && !cluster_lacks_members(cluster))
 		return clog_error_set(err, -EINVAL,
 		                      "%s: cannot join a cluster: this data folder already holds a one-member cluster "
 		                      "of its own; remove the 'join' setting to keep its records, or join as a new "

@@ -81,10 +81,9 @@ static int load_state(struct cluster *cluster, uint64_t entry, struct clog_error
 /* Saves an unapplied entry's change to the catalog in its step, for applying later. NULL: damage hides it. -ENOMEM. */
 static int note_change(struct cluster *cluster, uint64_t entry, const struct catalog_change *change)
 {
-	if (entry <= cluster->applied.entry ||
-	    entry - cluster->applied.entry > cluster->steps.end - cluster->steps.first)
+	struct step *step = entries_step(cluster, entry);
+	if (step == NULL)
 		return 0;
-	struct step *step = &cluster->steps.all[cluster->steps.first + (entry - cluster->applied.entry - 1)];
 	step->lost = change == NULL && step->change == NULL;
 	if (change == NULL || !change->header.extended || step->change != NULL)
 		return 0;
@@ -177,6 +176,8 @@ static int extend(struct cluster *cluster, uint64_t entry, struct clog_error *er
 		int rc = log_read_rows(cluster->log, at, &frame, err);
 		if (rc != 0 && rc != -EBADMSG)
 			return rc;
+		if (rc == 0)
+			entries_reread(cluster, frame);
 		rc = rc == 0 ? entries_take(cluster, frame) : pass_over_damaged(cluster, at, entry);
 		log_frame_unref(frame);
 		if (rc != 0)
@@ -192,6 +193,7 @@ int entries_load_machine(struct cluster *cluster, uint64_t entry, struct clog_er
 	machine_finish(&cluster->machine);
 	cluster->machine_broken = false;
 	cluster->hidden_level.entry = 0;
+	cluster->guesses.rebuilt = true;
 	int rc = load_state(cluster, entry, err);
 	if (rc == 0)
 		rc = extend(cluster, entry, err);

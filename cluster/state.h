@@ -6,6 +6,7 @@
  *   timers.c     all work that is due at a time        features.c   the hooks; making and freeing the features
  *   ops.c        the table of the service's operations chore.c      chooses the next chore, and ends it
  *   entries.c    appends, cuts and applies entries     replay.c     rebuilds the machine from the log
+ *   guesses.c    keeps the member from acting on what damage hides (guesses.h)
  *   commands/    commands, from the caller to the leader's decision and back
  *   and also peers/receive.c, which passes messages on, members/bootstrap.c and data/recover.c
  * The features: append/, keys/, locks/, queue/, readers/, retention/.
@@ -23,6 +24,7 @@
 #include "cluster/commands/commands.h"
 #include "cluster/core/core.h"
 #include "cluster/data/identity.h"
+#include "cluster/guesses.h"
 #include "cluster/keys/keys.h"
 #include "cluster/locks/locks.h"
 #include "cluster/logs/logs.h"
@@ -58,6 +60,8 @@ struct step {
 	struct settings *settings; /* that it made; NULL: it changed none */
 	struct catalog_change *change; /* NULL: it changes no table of logs, */
 	bool lost;                   /* or damage hides how */
+	bool unread;                 /* it was damaged at the start, so `after` may be that of an earlier entry */
+	bool guessed;                /* damage hides its term (guesses.h) */
 };
 
 struct chores {
@@ -103,6 +107,7 @@ struct cluster {
 	bool machine_broken;         /* damage kept an entry out of it: it is made again when that is mended */
 	uint64_t broken_entry;       /* the last one that it lacks */
 	struct hidden_level hidden_level;
+	struct guesses guesses;
 	unsigned char *machine_code; /* where it is encoded */
 	struct steps steps;
 	struct log_tail applied;   /* committed and durable here; its time_ns is the last record's */
@@ -214,13 +219,17 @@ int entries_take(struct cluster *cluster, const struct log_frame *frame);
 bool entries_checkpoint(struct cluster *cluster, uint64_t commit, struct log_tail *end);
 /* Makes the states, the served table and the machine anew, which then stands at the log's end. Blocks. */
 int entries_replay(struct cluster *cluster, struct clog_error *err);
-/* Makes the machine anew, as it is after an entry. Blocks. */
+/* Makes the machine anew, as it is after an entry. Raft then gets its members (guesses.h). Blocks. */
 int entries_load_machine(struct cluster *cluster, uint64_t entry, struct clog_error *err);
 
 /* ---- entries.c ---- */
 
 /* Finds out what is committed as far as the log itself tells. Blocks. */
 int entries_load_steps(struct cluster *cluster, struct clog_error *err);
+/* The step of an entry; NULL if that is applied, or not in the log. */
+struct step *entries_step(const struct cluster *cluster, uint64_t entry);
+/* A replay has read the frame. If damage hid it at the start, this corrects its step, or the applied end. */
+void entries_reread(struct cluster *cluster, const struct log_frame *frame);
 /* The log's state_cb. */
 void entries_state(void *arg, const void **data, size_t *size);
 /* The core's decisions (raft.h). */

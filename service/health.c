@@ -123,6 +123,16 @@ static void say_away(struct service_health *health, const struct service_state *
 		    state->away, there - majority + 1, there == majority ? "voter fails" : "voters fail");
 }
 
+/* Says why a member that has lost data is without a leader. Damage may also hide who the others are. */
+static void say_wait(struct service_health *health, const struct service_state *state)
+{
+	say(health, state->probation ? conditions[SERVICE_ON_PROBATION].name : "no_leader",
+	    "the cluster has no leader, and %s; start %s, or run 'clog recover' if a majority is lost for good",
+	    state->probation ? "this member may have lost data, so its vote counts only if every voter takes part"
+	                     : "this member cannot lead until another one has repaired its damaged data",
+	    state->voters_away > 0 ? state->away : "the other members");
+}
+
 /* Finds the first voter with a problem. A joining standby counts only while the voters could not spare one. A voter
  * that was held up explains why others have lost contact. */
 static void find_weak(struct service *service, const struct service_member *members, size_t count)
@@ -236,6 +246,8 @@ void service_health(const struct service_state *state, struct service_health *he
 	else if (state->condition == SERVICE_STRAY || state->condition == SERVICE_DISK_HUNG ||
 	         state->condition == SERVICE_DISABLED)
 		say_condition(health, state->condition);
+	else if (state->leader == 0 && (state->awaits_repair || (state->probation && state->voters_away > 0)))
+		say_wait(health, state);
 	else if (state->probation)
 		say_condition(health, SERVICE_ON_PROBATION);
 	else if (state->leader == 0 && state->awaited != NULL)

@@ -65,6 +65,7 @@ struct service_state {
 	/* Its data folder is a copy, and may be an old one: it does not count towards a majority until a leader has brought
 	 * it up to date. */
 	bool probation;
+	bool awaits_repair; /* it does not stand for election until another member has repaired its log */
 	/* HOST:PORT of another process that runs as this member, on a copy of its data folder; empty or NULL: there is none.
 	 * Borrowed until the loop goes on. */
 	const char *duplicate;

@@ -55,6 +55,13 @@ bool cluster_leads(const struct cluster *cluster);
 bool cluster_ready(const struct cluster *cluster);
 /* Whether this is the cluster's only member, so that nobody else can lead. */
 bool cluster_alone(const struct cluster *cluster);
+/* Whether this is the cluster's only voter. */
+bool cluster_votes_alone(const struct cluster *cluster);
+/* Whether the readable log makes this member the only voter, although it once had an entry by which others vote. The two
+ * functions above are false then. */
+bool cluster_lacks_members(const struct cluster *cluster);
+/* Sets cluster->vote.others_vote, if the latest configuration says so and is durable. Does not save it. */
+void cluster_note_voters(struct cluster *cluster);
 /* Whether this member is a spare or was removed. Either way it receives no entries, and must not wait for any. */
 bool cluster_detached(const struct cluster *cluster);
 /* Whether the member is stopping and has answered all callers. It then ignores messages, so that its writes end. */

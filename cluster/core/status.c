@@ -51,7 +51,25 @@ bool cluster_ready(const struct cluster *cluster)
 bool cluster_alone(const struct cluster *cluster)
 {
 	const struct machine_members *members = &cluster->machine.members;
-	return members->count == 1 && members->members[0].id == cluster->identity.id;
+	return members->count == 1 && members->members[0].id == cluster->identity.id && !cluster_lacks_members(cluster);
+}
+
+bool cluster_votes_alone(const struct cluster *cluster)
+{
+	return machine_is_only_voter(&cluster->machine.members, cluster->identity.id) && !cluster_lacks_members(cluster);
+}
+
+bool cluster_lacks_members(const struct cluster *cluster)
+{
+	return cluster->vote.others_vote && machine_is_only_voter(&cluster->machine.members, cluster->identity.id) &&
+	       !MUTANT(ONLY_VOTER_BY_GUESS);
+}
+
+void cluster_note_voters(struct cluster *cluster)
+{
+	const struct machine_members *members = &cluster->machine.members;
+	if (!cluster->vote.others_vote && members->count > 0 && members->entry <= log_durable(cluster->log))
+		cluster->vote.others_vote = !machine_is_only_voter(members, cluster->identity.id);
 }
 
 bool cluster_detached(const struct cluster *cluster)

@@ -17,8 +17,9 @@ bool writer_busy(const struct cluster *cluster)
 bool writer_vote_saved(const struct cluster *cluster)
 {
 	const struct vote *vote = &cluster->vote, *saved = &cluster->writer.saved;
-	return MUTANT(VOTE_NOT_SAVED) || (saved->term == vote->term && saved->vote == vote->vote &&
-	                                  saved->has_log == vote->has_log && saved->cell.generation >= cluster->start);
+	return MUTANT(VOTE_NOT_SAVED) ||
+	       (saved->term == vote->term && saved->vote == vote->vote && saved->has_log == vote->has_log &&
+	        saved->others_vote == vote->others_vote && saved->cell.generation >= cluster->start);
 }
 
 uint64_t writer_waited_ms(const struct cluster *cluster)
@@ -99,6 +100,16 @@ static void end_wait(struct cluster *cluster)
 	cluster->writer.since_ms = 0;
 }
 
+/* Tells Raft what is durable. A leader's own copy counts without any message, so that waits for the note that others
+ * vote. */
+static int report_durable(struct cluster *cluster)
+{
+	if (cluster_leads(cluster) && cluster->vote.others_vote && !cluster->writer.saved.others_vote &&
+	    !MUTANT(VOTE_NOT_SAVED))
+		return 0;
+	return core_persisted(cluster->core, cluster_now(cluster), log_durable(cluster->log));
+}
+
 static void vote_done(struct cluster *cluster, struct log_job *job)
 {
 	struct writer *writer = &cluster->writer;
@@ -114,7 +125,7 @@ static void vote_done(struct cluster *cluster, struct log_job *job)
 		writer->saved = writer->saving;
 	if (next != NULL)
 		writer_run(cluster, next);
-	if (cluster->failure != 0)
+	if (cluster->failure != 0 || cluster_check(cluster, report_durable(cluster), "fatal Raft error") != 0)
 		return;
 	/* Restart the election timeout after a slow save, since the vote can only now be sent to the others. */
 	if (!cluster_leads(cluster) && writer->took_ms >= cluster->heartbeat_ms)
@@ -135,12 +146,12 @@ static void log_done(struct cluster *cluster, struct log_job *job)
 		end_wait(cluster);
 	/* Record that the log has entries before acknowledging any, so that a later start notices their loss. */
 	cluster->vote.has_log = cluster->vote.has_log || log_durable(cluster->log) > 0;
+	cluster_note_voters(cluster);
 	observe_add(OBSERVE_ROUNDS, 1);
 	cluster->hooks->written(cluster);
 	if (cluster->failure != 0)
 		return;
-	rc = core_installing(cluster->core) ? core_installed(cluster->core, now_ms)
-	                                    : core_persisted(cluster->core, now_ms, log_durable(cluster->log));
+	rc = core_installing(cluster->core) ? core_installed(cluster->core, now_ms) : report_durable(cluster);
 	/* Schedule an update of the durable mark, unless this write made no entry durable and so was that update. */
 	if (cluster_check(cluster, rc, "fatal Raft error") == 0 && log_durable(cluster->log) > durable)
 		cluster->due.idle_at = now_ms + CLUSTER_IDLE_MS;

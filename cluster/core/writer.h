@@ -21,7 +21,7 @@ struct writer {
 
 /* Whether the writer thread is running a job. */
 bool writer_busy(const struct cluster *cluster);
-/* Whether the vote file is up to date with the term, the vote, this run's number and the has_log flag. */
+/* Whether the vote file is up to date with the term, the vote, this run's number, has_log and others_vote. */
 bool writer_vote_saved(const struct cluster *cluster);
 /* How long the current write has been waiting for the disk; 0 if none is. */
 uint64_t writer_waited_ms(const struct cluster *cluster);

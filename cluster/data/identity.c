@@ -21,7 +21,7 @@ struct vote_value {
 	uint64_t flags;
 };
 
-enum { HAS_LOG = 1, ON_PROBATION = 2 };
+enum { HAS_LOG = 1, ON_PROBATION = 2, OTHERS_VOTE = 4 };
 
 static bool is_full(int rc)
 {
@@ -108,6 +108,7 @@ static int read_vote(struct vote *vote, struct log_disk *disk, const char *data,
 {
 	char path[PATH_MAX];
 	struct vote_value value;
+	vote->cell.mirrored = true;
 	int rc = log_disk_path(path, data, "vote", err);
 	if (rc == 0)
 		rc = (durably ? log_cell_load : log_cell_peek)(disk, path, &vote->cell, &value, sizeof value, err);
@@ -117,6 +118,7 @@ static int read_vote(struct vote *vote, struct log_disk *disk, const char *data,
 	vote->vote = le64toh(value.vote);
 	vote->has_log = (le64toh(value.flags) & HAS_LOG) != 0;
 	vote->probation = (le64toh(value.flags) & ON_PROBATION) != 0;
+	vote->others_vote = (le64toh(value.flags) & OTHERS_VOTE) != 0;
 	return 0;
 }
 
@@ -132,7 +134,7 @@ int vote_open(struct vote *vote, struct log_disk *disk, const char *data, const 
 	if (rc != LOG_CELL_UNREADABLE)
 		return rc;
 	log_tail(log, &tail);
-	*vote = (struct vote){.cell.generation = birth_generation(disk, data) + 1,
+	*vote = (struct vote){.cell = {.generation = birth_generation(disk, data) + 1, .mirrored = true},
 	                      .term = tail.term,
 	                      .has_log = tail.entry > 0,
 	                      .rebuilt = true};
@@ -146,7 +148,8 @@ int vote_peek(struct vote *vote, struct log_disk *disk, const char *data, struct
 
 static struct vote_value encode_vote(const struct vote *vote)
 {
-	const uint64_t flags = (vote->has_log ? HAS_LOG : 0) | (vote->probation ? ON_PROBATION : 0);
+	const uint64_t flags = (vote->has_log ? HAS_LOG : 0) | (vote->probation ? ON_PROBATION : 0) |
+	                       (vote->others_vote ? OTHERS_VOTE : 0);
 	return (struct vote_value){.term = htole64(vote->term), .vote = htole64(vote->vote), .flags = htole64(flags)};
 }
 

@@ -35,6 +35,7 @@ struct vote {
 	uint64_t vote; /* a member's id, 0 for none */
 	bool has_log;  /* it has had entries: an empty log is a lost one */
 	bool probation; /* it may have forgotten entries and votes (probation.h) */
+	bool others_vote; /* by the last configuration that it has had on its disk, it is not the only voter */
 	bool rebuilt;   /* only in memory: vote_open could not read the file */
 };
 

@@ -309,6 +309,6 @@ int cluster_recovery_finish(struct cluster_recovery *recovery, uint64_t time_ns,
 	vote->term = header.term;
 	vote->vote = 0;
 	vote->has_log = true;
-	vote->probation = false;
+	vote->probation = vote->others_vote = false;
 	return vote_save(vote, recovery->disk, recovery->data, err);
 }

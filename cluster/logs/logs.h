@@ -37,6 +37,8 @@ struct logs {
 
 /* ---- served.c ---- */
 
+/* False if damage hides an applied entry that may have had records of any log, so that its end may be further. */
+bool served_knows_ends(const struct cluster *cluster);
 /* Fills in a log's state as of the last applied entry. False if no log has this id. */
 bool served_log(const struct cluster *cluster, uint32_t id, struct service_log *log);
 /* The errno for an unknown log id: -EIDRM if removed, -EHOSTUNREACH if it may be too new, -EUCLEAN after damage. */

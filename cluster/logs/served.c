@@ -49,6 +49,13 @@ static void limit_to_known(const struct cluster *cluster, struct service_log *lo
 	log->stream_end = MAX(log->stream_begin, hidden->before.stream_size);
 }
 
+bool served_knows_ends(const struct cluster *cluster)
+{
+	const struct catalog *served = &cluster->logs.served;
+	return !served->lost ||
+	       (!catalog_active(served) && (cluster->hidden_level.entry == 0 || cluster->role == CORE_LEADER));
+}
+
 bool served_log(const struct cluster *cluster, uint32_t id, struct service_log *log)
 {
 	const struct catalog_row *row = catalog_row(&cluster->logs.served, id);

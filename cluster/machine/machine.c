@@ -270,6 +270,11 @@ int machine_members_decode(struct machine_members *members, const struct log_fra
 	return configuration_decode(data, size, members->members, &members->count);
 }
 
+bool machine_is_only_voter(const struct machine_members *members, uint64_t id)
+{
+	return machine_voters(members) == 1 && machine_is_voter(members, id);
+}
+
 size_t machine_voters(const struct machine_members *members)
 {
 	size_t voters = 0;

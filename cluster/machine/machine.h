@@ -67,6 +67,7 @@ int machine_members_decode(struct machine_members *members, const struct log_fra
 /* Whether a member is among them. */
 bool machine_members_has(const struct machine_members *members, uint64_t id);
 bool machine_is_voter(const struct machine_members *members, uint64_t id);
+bool machine_is_only_voter(const struct machine_members *members, uint64_t id);
 size_t machine_voters(const struct machine_members *members);
 
 /* Makes a machine that stands before the first entry. */

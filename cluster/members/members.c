@@ -52,6 +52,7 @@ void members_state(const struct cluster *cluster, struct service_state *state)
 	                                .settled = reads_settled(cluster),
 	                                .spare = cluster->members.spare,
 	                                .probation = probation_on(cluster),
+	                                .awaits_repair = mend_wanted(cluster),
 	                                .condition = progress_condition(cluster),
 	                                .duplicate = twin_address(cluster),
 	                                .contested_at = twin_waits_for(cluster),

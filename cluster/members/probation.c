@@ -2,6 +2,8 @@
 
 #include "base/observe/observe.h"
 
+#include <sys/param.h>
+
 #define STARTS_MAX (UINT32_MAX / 2) /* the highest plausible number of a run: it is 32 bits of a request number */
 
 bool probation_on(const struct cluster *cluster)
@@ -16,13 +18,6 @@ static void tell(const struct cluster *cluster, const char *reason)
 }
 
 /* ---- Beginning ---- */
-
-/* Whether this member is the only voter in its configuration. */
-static bool votes_alone(const struct cluster *cluster)
-{
-	const struct machine_members *members = &cluster->machine.members;
-	return machine_voters(members) == 1 && machine_is_voter(members, cluster->identity.id);
-}
 
 static int begin_at_start(struct cluster *cluster, const char *reason, struct clog_error *err)
 {
@@ -40,19 +35,21 @@ int probation_open(struct cluster *cluster, bool copied, struct clog_error *err)
 	const bool mixed = log_check_mixed(cluster->log, &stale) != 0;
 	/* Probation cannot fix a mix of old and new log files: the leader compares only the end. A sole voter is
 	 * safe. */
-	if (mixed && !votes_alone(cluster))
+	if (mixed && !cluster_votes_alone(cluster))
 		return clog_error_set(err, stale.code, "%s", stale.text);
 	const bool whole = log_check_end(cluster->log, &lost) == 0 || MUTANT(LOST_END_UNNOTICED);
-	const bool sure = whole && (!log_end_unsure(cluster->log) || MUTANT(LOST_END_UNNOTICED) ||
-	                            MUTANT(UNREADABLE_END_TRUSTED));
+	const bool trusts_end = MUTANT(LOST_END_UNNOTICED) || MUTANT(UNREADABLE_END_TRUSTED) ||
+	                        (MUTANT(DAMAGE_IS_TEAR) && log_last_write(cluster->log).damaged);
+	const bool sure = whole && (!log_end_unsure(cluster->log) || trusts_end);
+	const bool lost_members = cluster_lacks_members(cluster) && !cluster->machine_broken && !probation_on(cluster);
 	/* A sole voter that lost its log's end would reuse offsets, so it starts only from an operator's copy. */
-	if (!whole && !copied && votes_alone(cluster))
+	if (!whole && !copied && cluster_votes_alone(cluster))
 		return clog_error_set(err, lost.code, "%s", lost.text);
 	if (MUTANT(PROBATION_FORGOTTEN))
 		cluster_set_probation(cluster, false, 0);
 	const char *reason = copied   ? "the data folder is a copy and may be out of date"
-	                     : !whole ? "the end of this member's log is missing"
-	                     : !sure  ? "the end of this member's log is unreadable, so records may be missing"
+	                     : !whole || lost_members ? "the end of this member's log is missing"
+	                     : !sure ? "the end of this member's log is damaged or unreadable, so records may be missing"
 	                     : cluster->vote.rebuilt
 	                             ? "cannot read the file 'vote', which stores this member's Raft term and vote"
 	                             : NULL;
@@ -74,6 +71,17 @@ static void begin(struct cluster *cluster, uint64_t start)
 	cluster_check(cluster, rc, "fatal Raft error");
 }
 
+void probation_until_term(struct cluster *cluster, const char *reason)
+{
+	struct probation *probation = &cluster->members.probation;
+	if (MUTANT(NO_PROBATION))
+		return;
+	if (!probation_on(cluster))
+		tell(cluster, reason);
+	cluster_set_probation(cluster, true, 0);
+	probation->after = MAX(probation->after, core_term(cluster->core) - 1);
+}
+
 void probation_told(struct cluster *cluster, const struct message *alive)
 {
 	const struct message_alive *told = &alive->alive;
@@ -82,7 +90,9 @@ void probation_told(struct cluster *cluster, const struct message *alive)
 	 * if the leader knows of more than the log has, they were lost. */
 	bool longer = alive->term >= core_term(cluster->core) && told->your_match > log_durable(cluster->log) &&
 	              !core_installing(cluster->core) && !writer_busy(cluster);
-	if ((!later && !longer) || (probation_on(cluster) && !later) || votes_alone(cluster) || MUTANT(NO_PROBATION))
+	/* That is no news to a member that still waits for a new leader. */
+	longer = longer && (!probation_on(cluster) || cluster->members.probation.after != 0);
+	if ((!later && !longer) || cluster_votes_alone(cluster) || MUTANT(NO_PROBATION))
 		return;
 	if (!probation_on(cluster))
 		tell(cluster, later ? "the data folder is an out-of-date copy: this member has run since the copy was "
@@ -126,7 +136,7 @@ bool probation_hears(struct cluster *cluster, const struct message *message)
 	struct probation *probation = &cluster->members.probation;
 	if (!probation_on(cluster))
 		return true;
-	if (votes_alone(cluster) && knows_better(cluster, message))
+	if (cluster_votes_alone(cluster) && knows_better(cluster, message))
 		probation->outdated = true;
 	switch (message->type) {
 	case MESSAGE_TIMEOUT_NOW:
@@ -158,7 +168,7 @@ bool probation_waits(const struct cluster *cluster)
 	uint64_t now_ms = cluster_now(cluster);
 	if (!probation_on(cluster))
 		return false;
-	if (votes_alone(cluster))
+	if (cluster_votes_alone(cluster))
 		return probation->outdated || now_ms - probation->since_ms < PROBATION_ALONE_MS;
 	return probation->after == 0 && probation->heard_ms != 0 && now_ms - probation->heard_ms < cluster->election_ms;
 }
@@ -199,7 +209,7 @@ void probation_look(struct cluster *cluster)
 	if (after != 0 && core_term(cluster->core) == after &&
 	    log_term(cluster->log, log_durable(cluster->log)) == after)
 		cluster_check(cluster, core_raise(cluster->core, cluster_now(cluster), after + 1), "fatal Raft error");
-	if (votes_alone(cluster) ? !cluster_leads(cluster)
+	if (cluster_votes_alone(cluster) ? !cluster_leads(cluster)
 	                         : after == 0 || log_term(cluster->log, log_durable(cluster->log)) <= after)
 		return;
 	cluster_set_probation(cluster, false, 0);

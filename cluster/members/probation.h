@@ -1,9 +1,8 @@
 /* Probation keeps a member whose data has gone back in time from doing harm.
  *
  * Raft assumes that a voter never forgets. One whose data folder was restored from an old copy has forgotten entries
- * that it acknowledged and votes that it gave, so the cluster could lose committed entries. A member notices that its
- * folder is a copy (birth.h), that its vote or the end of its log is lost, or that others know of a later run or a
- * longer log of it. It is then on probation until a newly elected leader has brought it up to date:
+ * that it acknowledged and votes that it gave, so the cluster could lose committed entries. cluster/guesses.h lists
+ * the ways in which a member forgets. It is then on probation until a newly elected leader has brought it up to date:
  * - Its vote is conditional: it counts only for a candidate that every voter votes for. The longest log of all has
  *   every acknowledged entry; the longest of a majority that includes this member may not (ballot.c).
  * - It accepts entries, and so counts towards a majority, only from a leader elected since. Either that leader got this
@@ -57,6 +56,9 @@ struct ballot {
  * end of its log. Call it after opening the log, and before starting the member. Blocks. */
 int probation_open(struct cluster *cluster, bool copied, struct clog_error *err);
 bool probation_on(const struct cluster *cluster);
+/* Begins probation at a member that is about to drop entries for the current leader's. It has forgotten no vote, and that
+ * leader has all that it acknowledged and was committed. So no new leader is needed. */
+void probation_until_term(struct cluster *cluster, const char *reason);
 /* Begins probation if a peer's MESSAGE_ALIVE shows a later run or a longer log of this member than it knows of. */
 void probation_told(struct cluster *cluster, const struct message *alive);
 /* Whether a message may be passed to Raft. On probation, some votes and the appends of an old leader may not. */

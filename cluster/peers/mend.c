@@ -25,7 +25,7 @@ static bool has_live_damage(const struct cluster *cluster)
 bool mend_wanted(const struct cluster *cluster)
 {
 	const bool repairable = has_live_damage(cluster) && cluster->peers.mend.vain < MEND_VAIN;
-	return !cluster_alone(cluster) && (repairable || cluster->machine_broken);
+	return !cluster_alone(cluster) && (repairable || cluster->machine_broken || cluster_lacks_members(cluster));
 }
 
 bool mend_damaged(const struct cluster *cluster)
@@ -92,6 +92,8 @@ static void forget(struct mend *mend)
 	                      .suspect = mend->suspect,
 	                      .tries = mend->tries,
 	                      .vain = mend->vain,
+	                      .uncommitted = mend->uncommitted,
+	                      .uncommitted_tries = mend->uncommitted_tries,
 	                      .base = mend->base};
 }
 
@@ -142,11 +144,16 @@ static void ask(struct cluster *cluster, uint64_t now_ms)
 	struct mend *mend = &cluster->peers.mend;
 	const struct message message = {.type = MESSAGE_FETCH,
 	                                .term = core_term(cluster->core),
-	                                .fetch = {.first_entry = mend->next_entry, .last_entry = mend->last_entry}};
+	                                .fetch = {.first_entry = mend->next_entry,
+	                                          .last_entry = mend->last_entry,
+	                                          .uncommitted = !mend->front}};
 	uint64_t id = mend_next_peer(cluster, &mend->turn);
 	mend->asked_ms = now_ms;
-	mend->tries++;
-	mend->vain += are_all_there(cluster);
+	/* That nobody has uncommitted entries is no reason to give them up. */
+	const bool committed = mend->last_entry <= cluster->commit;
+	mend->uncommitted_tries += !committed;
+	mend->tries += committed;
+	mend->vain += committed && are_all_there(cluster);
 	if (id != 0)
 		peer_send(cluster, id, &message);
 }
@@ -161,30 +168,36 @@ void mend_look(struct cluster *cluster)
 	mend->needed = 0;
 	const size_t count = log_damage(cluster->log, &damage);
 	if (count == 0) {
-		mend->tries = mend->vain = 0;
+		mend->tries = mend->vain = mend->uncommitted_tries = 0;
 		forget_base(mend);
 	}
 	if (cluster_alone(cluster) || count == 0 || mend->job != NULL || cluster->failure != 0 ||
 	    slow_awaits_records(cluster, mend->asked_ms, FETCH_MS))
 		return;
 	/* A stretch that nobody has must not keep the others from being repaired. */
-	damage += mend->tries / MEND_TRIES % count;
+	damage += (mend->tries / MEND_TRIES + mend->uncommitted_tries / MEND_TRIES) % count;
 	/* The leader may want to replace the rest, and the log can be cut only after an entry that is whole. */
 	const bool front = cluster->commit >= damage->first_entry && cluster->commit < damage->last_entry &&
 	                   !cluster_leads(cluster);
 	const uint64_t last_entry = front ? cluster->commit : damage->last_entry;
-	if (mend->first_entry != damage->first_entry || mend->last_entry != last_entry) {
+	const bool uncommitted = last_entry > cluster->commit;
+	if (mend->first_entry != damage->first_entry || mend->last_entry != last_entry || mend->front != front) {
 		forget(mend);
 		mend->first_entry = mend->next_entry = damage->first_entry;
 		mend->last_entry = last_entry;
+		mend->front = front;
 	}
-	/* What is not committed may be another's to overwrite. A leader cannot send it to anybody: another one
-	 * is to lead. */
-	if (last_entry <= cluster->commit)
-		ask(cluster, now_ms);
-	else if (cluster_leads(cluster))
+	/* A leader cannot commit what it cannot send to anybody: another one is to lead. */
+	if (uncommitted && cluster_leads(cluster))
 		cluster_check(cluster, core_raise(cluster->core, now_ms, core_term(cluster->core) + 1),
 		              "fatal Raft error");
+	else
+		ask(cluster, now_ms);
+}
+
+bool mend_expects(const struct cluster *cluster, int status)
+{
+	return status == -EBADMSG && cluster->peers.mend.uncommitted;
 }
 
 /* ---- The one that is asked ---- */
@@ -223,8 +236,9 @@ static void give(struct cluster *cluster, const struct message *message)
 	struct message answer = {
 		.type = MESSAGE_FETCH_RESULT, .term = core_term(cluster->core), .fetch = message->fetch};
 	uint64_t first = message->fetch.first_entry, last = message->fetch.last_entry;
-	if (first == 0 || first > last || last > cluster->commit || last > log_durable(cluster->log) ||
-	    last - first >= UINT32_MAX)
+	answer.fetch.uncommitted = last > cluster->commit;
+	if (first == 0 || first > last || last > log_durable(cluster->log) || last - first >= UINT32_MAX ||
+	    (answer.fetch.uncommitted && (!message->fetch.uncommitted || MUTANT(UNCOMMITTED_NOT_REPAIRED))))
 		return;
 	if (first <= core_base(cluster->core)) {
 		struct peer *peer = peer_find(cluster, message->from, false);
@@ -252,7 +266,7 @@ static void start_repair(struct cluster *cluster)
 		if (damage[i].first_entry == mend->first_entry && damage[i].last_entry >= mend->last_entry)
 			rc = log_mend_front_begin(cluster->log, &damage[i], mend->last_entry, mend->frames.data,
 			                          mend->frames.size, &job, &err);
-	if (rc != 0)
+	if (rc != 0 && !mend_expects(cluster, rc))
 		observe_event(OBSERVE_WARNING, "mend_refused", OBSERVE_TEXT("error", err.text));
 	if (rc != 0 || job == NULL) {
 		forget(mend);
@@ -284,7 +298,8 @@ static void take(struct cluster *cluster, const struct message *message)
 {
 	struct mend *mend = &cluster->peers.mend;
 	if (mend->next_entry == 0 || mend->job != NULL || message->fetch.first_entry != mend->next_entry ||
-	    message->fetch.count == 0 || message->fetch.count > mend->last_entry - mend->next_entry + 1)
+	    message->fetch.count == 0 || message->fetch.count > mend->last_entry - mend->next_entry + 1 ||
+	    (message->fetch.uncommitted && mend->front))
 		return;
 	const int rc = mend->frames.size + message->size > MEND_SIZE_MAX
 	                       ? -EMSGSIZE
@@ -297,9 +312,14 @@ static void take(struct cluster *cluster, const struct message *message)
 		mend->asked_ms = cluster_now(cluster);
 		return;
 	}
+	/* The sender's uncommitted entries may be other ones, and then bring nothing. */
+	mend->uncommitted = message->fetch.uncommitted || mend->last_entry > cluster->commit ||
+	                    (mend->uncommitted && mend->next_entry > mend->first_entry);
 	mend->next_entry += message->fetch.count;
-	mend->tries -= mend->tries % MEND_TRIES;
-	mend->vain = 0;
+	if (!mend->uncommitted) {
+		mend->tries -= mend->tries % MEND_TRIES;
+		mend->vain = 0;
+	}
 	mend->asked_ms = cluster_now(cluster);
 	if (mend->next_entry > mend->last_entry)
 		mend_start(cluster);
@@ -329,7 +349,8 @@ bool mend_take_untried(struct cluster *cluster)
  * has left later segments without a state, the one that ends at the other member's base takes its state. */
 static void give_up(struct cluster *cluster, const struct message *message)
 {
-	if (cluster->peers.mend.next_entry == 0 || message->fetch.first_entry != cluster->peers.mend.next_entry)
+	const struct mend *mend = &cluster->peers.mend;
+	if (mend->next_entry == 0 || message->fetch.first_entry != mend->next_entry || mend->last_entry > cluster->commit)
 		return;
 	struct machine machine;
 	machine_init(&machine);

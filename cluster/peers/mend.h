@@ -4,7 +4,10 @@
  * mend_abandoned, and sends all readable records instead. A damaged member stands for election only after it has asked
  * the others for a good copy MEND_VAIN times.
  *
- * Another member's frames are used only if they fit the chain of checksums. A checkpoint (log/scrub.h) lets a member
+ * Another member's frames are used only if they fit the chain of checksums. Frames that fit on both sides are the very
+ * ones that were here, so they need not be committed. Otherwise two members with damage in their last entries would wait
+ * for a leader, which neither can become. Only the front of a damaged range needs committed frames. A checkpoint
+ * (log/scrub.h) lets a member
  * start despite unreadable entries, and a leader that cannot send an entry moves its base past it. */
 #ifndef CLOG_CLUSTER_PEERS_MEND_H
 #define CLOG_CLUSTER_PEERS_MEND_H
@@ -36,6 +39,9 @@ struct mend {
 	uint64_t suspect;          /* an unreadable entry whose segment must be scrubbed; 0: none */
 	unsigned tries;            /* requests for the entries that have brought nothing */
 	unsigned vain;             /* how many of `tries` were sent while all other members were reachable */
+	unsigned uncommitted_tries; /* requests for entries that are not committed here, which those two leave out */
+	bool front;                /* the damage goes on after last_entry */
+	bool uncommitted;          /* the frames that arrived last are not known to be committed on both sides */
 	uint64_t needed;           /* a damaged entry that another member needs, until the next tick; 0: none */
 	const struct log_job *job; /* the running job that writes the fetched frames, or NULL */
 	struct mend_base base;
@@ -59,6 +65,8 @@ bool mend_refuses_appends(const struct cluster *cluster);
  * missing from the configuration. Returns 0 if there is no other member. */
 uint64_t mend_next_peer(const struct cluster *cluster, size_t *turn);
 void mend_look(struct cluster *cluster);
+/* Whether that error of a repair only means that the other member has different uncommitted entries. */
+bool mend_expects(const struct cluster *cluster, int status);
 void mend_receive(struct cluster *cluster, const struct message *message);
 /* Answers the requests for entries that had to wait for a disk read. */
 void mend_resume(struct cluster *cluster);

@@ -59,7 +59,7 @@ static uint64_t would_cut(const struct cluster *cluster, const struct frames *fr
 	for (size_t i = 0; i < frames->count; i++) {
 		const struct log_header *header = log_frame_header(frames->frames[i]);
 		if (header->entry <= tail.entry && header->entry > core_base(cluster->core) &&
-		    log_term(cluster->log, header->entry) != header->term)
+		    core_term_of(cluster->core, header->entry) != header->term)
 			return header->entry;
 	}
 	return 0;
@@ -191,8 +191,12 @@ void receive_held(struct cluster *cluster)
 	cluster->peers.held = (struct held){0};
 }
 
-static void receive_raft(struct cluster *cluster, const struct message *message, struct peer *peer)
+static void receive_raft(struct cluster *cluster, const struct message *sent, struct peer *peer)
 {
+	struct message copy = *sent;
+	const struct message *message = &copy;
+	if (sent->type == MESSAGE_APPEND || sent->type == MESSAGE_INSTALL)
+		guesses_spare(cluster, &copy);
 	const char *flaw = validate_message(cluster, message);
 	if (flaw != NULL) {
 		complain(cluster, message, flaw);

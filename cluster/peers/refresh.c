@@ -107,6 +107,11 @@ static bool is_late(const struct cluster *cluster, uint64_t now_ms)
 	return now_ms >= expected_ms(cluster, refresh->begun_ms) + patience_ms(cluster);
 }
 
+static bool expects_repair(const struct cluster *cluster)
+{
+	return cluster->peers.mend.tries < MEND_TRIES;
+}
+
 static void note_leader(struct cluster *cluster, uint64_t now_ms)
 {
 	struct refresh *refresh = &cluster->peers.refresh;
@@ -127,9 +132,10 @@ void refresh_advance(struct cluster *cluster)
 	struct service *service = cluster_service(cluster);
 	const uint64_t now_ms = cluster_now(cluster);
 	note_leader(cluster, now_ms);
-	if (service->rounds.running && refresh->answered && cluster->applied.entry >= refresh->entry)
+	const bool applied = refresh->answered && cluster->applied.entry >= refresh->entry;
+	if (service->rounds.running && applied && served_knows_ends(cluster))
 		service_round_end(service, true);
-	else if (service->rounds.running && is_late(cluster, now_ms))
+	else if (service->rounds.running && (is_late(cluster, now_ms) || (applied && !expects_repair(cluster))))
 		service_round_end(service, false);
 	refresh->due_ms = 0;
 	const bool wanted = service_round_wanted(service, cluster_detached(cluster) ? 0 : cluster->leader);

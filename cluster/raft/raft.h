@@ -69,8 +69,9 @@ int core_start(struct core *core, uint64_t now_ms, const struct core_state *stat
 /* The core learns of the log's entries by their runs of terms, whatever their number: when it starts, and when terms have
  * become known of entries that were damaged then. -ENOMEM. */
 int core_learn(struct core *core, const struct log_term *terms, size_t count);
-/* Likewise a follower learns of the log's last two configurations, if the last one was damaged when it started. -ENOMEM. */
-int core_learn_members(struct core *core, const struct machine_members *last, const struct machine_members *before);
+/* A follower takes these as the log's last two configurations, in place of those that it has. -ENOMEM. */
+int core_learn_members(struct core *core, uint64_t now_ms, const struct machine_members *last,
+                       const struct machine_members *before);
 /* Submits one closed frame as the entry after the last. VERDICT_NOT_LEADER, also during a hand-over of leadership;
  * for a configuration -EBUSY while another change is under way; else as above. */
 int core_submit(struct core *core, uint64_t now_ms, struct log_frame *frame);

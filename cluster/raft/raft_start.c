@@ -73,17 +73,20 @@ uint64_t core_members_entry(const struct core *core)
 	                                                  : raft->configuration_committed_index;
 }
 
-int core_learn_members(struct core *core, const struct machine_members *last, const struct machine_members *before)
+int core_learn_members(struct core *core, uint64_t now_ms, const struct machine_members *last,
+                       const struct machine_members *before)
 {
-	const struct raft *raft = &core->raft;
+	struct raft *raft = &core->raft;
 	/* A leader has a row for each member of the configuration that it was elected in. */
-	if (core_role(core) != CORE_FOLLOWER || last->entry <= raft->configuration_committed_index ||
-	    last->entry <= raft->configuration_uncommitted_index)
+	assert(core_role(core) == CORE_FOLLOWER);
+	if (last->entry == 0)
 		return 0;
+	raft->configuration_committed_index = raft->configuration_uncommitted_index = 0;
 	const int rc = fill_configurations(core, &(struct core_state){.last = last, .before = before});
-	if (rc == 0)
-		core->ops->commit(core->arg, raft_commit_index(raft));
-	return rc;
+	if (rc != 0)
+		return rc;
+	core->ops->commit(core->arg, raft_commit_index(raft));
+	return core_confirm_committed(core, now_ms);
 }
 
 /* RAFT_START with the base alone. An only voter must not be elected before the rest is filled in: it is given a base

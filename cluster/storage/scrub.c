@@ -42,6 +42,19 @@ static void tell_damage(struct cluster *cluster)
 		              OBSERVE_NUMBER("next_offset", damage[i].next_offset));
 }
 
+static void tell_last_write(const struct cluster *cluster)
+{
+	const struct log_last_write write = log_last_write(cluster->log);
+	if (write.first_entry == 0)
+		return;
+	observe_event(OBSERVE_WARNING, "log_end_dropped", OBSERVE_NUMBER("first_entry", write.first_entry),
+	              OBSERVE_NUMBER("last_entry", write.last_entry), OBSERVE_NUMBER("first_offset", write.first_offset),
+	              OBSERVE_NUMBER("next_offset", write.next_offset),
+	              OBSERVE_TEXT("reason", write.damaged || log_end_unsure(cluster->log)
+	                                             ? "the last write is damaged, and may have been acknowledged"
+	                                             : "the last write is incomplete, as after a crash during it"));
+}
+
 static void tell_passed(const struct scrub *scrub)
 {
 	observe_set(OBSERVE_SCRUB_SECONDS, (int64_t)(scrub->pass.place.passed_ns / NS_A_MS / 1000));
@@ -52,6 +65,7 @@ void scrub_open(struct cluster *cluster)
 	struct scrub *scrub = &cluster->scrub;
 	struct log_archive_stat archive;
 	tell_damage(cluster);
+	tell_last_write(cluster);
 	log_archive_stat(cluster->log, &archive);
 	if (archive.unreadable > 0)
 		observe_event(OBSERVE_ERROR, "pack_unreadable", OBSERVE_NUMBER("count", archive.unreadable));

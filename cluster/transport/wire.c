@@ -342,7 +342,7 @@ static void fill_body(const struct message *message, Peer__Header *header, union
 	case PEER__HEADER__BODY_FETCH:
 		body->fetch = (Peer__Fetch){PROTOBUF_C_MESSAGE_INIT(&peer__fetch__descriptor),
 		                            message->fetch.first_entry, message->fetch.last_entry,
-		                            message->fetch.count};
+		                            message->fetch.count, message->fetch.uncommitted};
 		header->fetch = &body->fetch;
 		break;
 	case PEER__HEADER__BODY_ALIVE:
@@ -456,7 +456,7 @@ static int take_body(const Peer__Header *header, struct message *message)
 		return 0;
 	case PEER__HEADER__BODY_FETCH:
 		message->fetch = (struct message_fetch){header->fetch->first_entry, header->fetch->last_entry,
-		                                        header->fetch->count};
+		                                        header->fetch->count, header->fetch->uncommitted};
 		return 0;
 	case PEER__HEADER__BODY_ALIVE:
 		message->alive = (struct message_alive){

@@ -126,7 +126,7 @@ static void fire_blackout(void *arg, uint64_t token)
 	world_trace(&sim->world, "the blackout begins");
 	for (struct node *node = sim->nodes; node < sim->nodes + sim->node_count; node++) {
 		if (node_up(node) && !node->troubled)
-			node_arm(node, (unsigned)world_between(&sim->world, 2, 6), true);
+			node_arm(node, (unsigned)world_between(&sim->world, 3, 4), true);
 		for (unsigned i = 0; i < ALONE_APPENDS; i++)
 			world_after(&sim->world, world_between(&sim->world, 0, BLACKOUT_US / 2), fire_append, node, 0);
 	}

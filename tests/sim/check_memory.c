@@ -23,7 +23,8 @@ static void check_entries_kept(struct node *node)
 		            "%s had the committed entry %" PRIu64 " on its disk, now ends at %" PRIu64
 		            ", and is not on probation",
 		            node->name, node->kept, tail.entry);
-	if (last > node->kept && look_log_noted(node->cluster) && log_term(log, last) == sim->check.entries[last].term)
+	if (last > node->kept && look_log_noted(node->cluster) && !look_installs(node->cluster) &&
+	    log_term(log, last) == sim->check.entries[last].term)
 		node->kept = last;
 }
 

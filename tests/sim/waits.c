@@ -26,6 +26,7 @@ static const char *const callers[] = {
 	/* damage is repaired, or passed over */
 	"entries_machine_at",
 	"entries_replay",
+	"guesses_load_terms",
 	"log_set_state",
 	"served_trim_only",
 };
