@@ -287,6 +287,7 @@ static int open_last(struct log *log, struct log_segment *segment, struct clog_e
 	rc = read_last(log, segment, &mark, lost, path, err);
 	if (rc != 0)
 		return rc;
+	segment->marked = segment->end.entry;
 	segment->there = size;
 	log->end = mark.end;
 	log->tail = log->durable = segment->end;

@@ -112,7 +112,9 @@ bool log_end_unsure(const struct log *log);
 struct log_last_write {
 	uint64_t first_entry, last_entry;   /* 0: nothing was dropped */
 	uint64_t first_offset, next_offset; /* of its records, as far as they are known */
-	bool damaged;                       /* a crash during the write cannot explain it, so it may have been synced */
+	/* A crash during the write cannot explain it, so it may have been synced; and that is why log_end_unsure holds.
+	 * Later starts say so too, until log_accept_end. */
+	bool damaged;
 };
 struct log_last_write log_last_write(const struct log *log);
 /* Whether a durable entry's own header can be read, and so proves the entry's term. Otherwise log_term may give the term

@@ -38,9 +38,11 @@ int probation_open(struct cluster *cluster, bool copied, struct clog_error *err)
 	if (mixed && !cluster_votes_alone(cluster))
 		return clog_error_set(err, stale.code, "%s", stale.text);
 	const bool whole = log_check_end(cluster->log, &lost) == 0 || MUTANT(LOST_END_UNNOTICED);
-	const bool trusts_end = MUTANT(LOST_END_UNNOTICED) || MUTANT(UNREADABLE_END_TRUSTED) ||
-	                        (MUTANT(DAMAGE_IS_TEAR) && log_last_write(cluster->log).damaged);
-	const bool sure = whole && (!log_end_unsure(cluster->log) || trusts_end);
+	/* The only voter has nobody to get a damaged write from, and knows by `vote` that it added no other voter. */
+	const bool accepts = log_last_write(cluster->log).damaged &&
+	                     (cluster_votes_alone(cluster) || MUTANT(DAMAGE_IS_TEAR));
+	const bool sure = whole && (!log_end_unsure(cluster->log) || accepts || MUTANT(LOST_END_UNNOTICED) ||
+	                            MUTANT(UNREADABLE_END_TRUSTED));
 	const bool lost_members = cluster_lacks_members(cluster) && !cluster->machine_broken && !probation_on(cluster);
 	/* A sole voter that lost its log's end would reuse offsets, so it starts only from an operator's copy. */
 	if (!whole && !copied && cluster_votes_alone(cluster))
@@ -55,7 +57,7 @@ int probation_open(struct cluster *cluster, bool copied, struct clog_error *err)
 	                             : NULL;
 	const int rc = reason == NULL ? 0 : begin_at_start(cluster, reason, err);
 	/* If log_accept_end fails, the next start detects the same condition again. */
-	if (rc == 0 && (!sure || mixed))
+	if (rc == 0 && (!sure || accepts || mixed))
 		log_accept_end(cluster->log);
 	return rc;
 }

@@ -198,8 +198,11 @@ int end_judge(struct log *log, struct log_segment *segment, struct store_mark *m
 	segment->history = latest->history;
 	if (rc == 0 && !log->read_only)
 		rc = tear_judge(log, segment, latest);
-	if (log->last_write.damaged && mark->end == STORE_OPEN)
+	if (log->last_write.damaged && mark->end == STORE_OPEN) {
 		mark->end = STORE_UNREADABLE;
+		mark->damaged = true;
+	}
+	log->last_write.damaged = mark->damaged;
 	return rc;
 }
 
@@ -289,6 +292,7 @@ static int clear_note(struct log *log)
 	struct store_mark mark;
 	int rc = store_read_mark(log->disk, last->handle, &last->mark, &mark);
 	mark.end = STORE_OPEN;
+	mark.damaged = false;
 	mark.size = last->there;
 	if (rc == 0)
 		rc = store_settle_mark(log->disk, last->handle, &last->mark, &mark);

@@ -62,8 +62,8 @@ static int advance_mark(struct log_disk *disk, struct log_segment *segment, cons
 	                                 .position = segment->position,
 	                                 .size = mark->size,
 	                                 .end = mark->end,
+	                                 .damaged = mark->damaged,
 	                                 .history = segment->history};
-	segment->marked = whole.tail.entry;
 	if (mark->position == whole.position && mark->intent.entry == 0 && !mark->near && !mark->flawed)
 		return 0;
 	const int rc = store_write_mark(disk, segment->handle, &segment->mark, &whole);

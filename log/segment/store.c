@@ -17,7 +17,9 @@
 #define MARK_END_BITS 3u
 #define MARK_NEAR 4u
 #define MARK_SIZE_BITS (~(MARK_END_BITS | MARK_NEAR))
-#define EXTRA_BLANK (TAIL_SIZE - 4) /* in the slot's extra bytes, where the intent has zeros */
+#define EXTRA_FLAGS (TAIL_SIZE - 4) /* in the slot's extra bytes, where the intent has zeros */
+#define FLAG_BLANK 1u
+#define FLAG_DAMAGED 2u
 #define EXTRA_SIZE (TAIL_SIZE + 4 * STORE_DROPPED_MAX)
 #define SCAN_PIECE (1u << 20)
 /* Bytes of zeros written at a time. The kernel caches a write in pages as large as the write, and walks all blocks of such a
@@ -44,7 +46,7 @@ static void encode_mark(unsigned char *value, const struct store_mark *mark)
 static void encode_extra(unsigned char *extra, const struct store_mark *mark)
 {
 	tail_encode(extra, &mark->intent);
-	put_u32(extra + EXTRA_BLANK, mark->history.blank);
+	put_u32(extra + EXTRA_FLAGS, (mark->history.blank ? FLAG_BLANK : 0) | (mark->damaged ? FLAG_DAMAGED : 0));
 	for (size_t i = 0; i < STORE_DROPPED_MAX; i++)
 		put_u32(extra + TAIL_SIZE + 4 * i, mark->history.dropped[i]);
 }
@@ -52,7 +54,8 @@ static void encode_extra(unsigned char *extra, const struct store_mark *mark)
 static void decode_extra(const unsigned char *extra, struct store_mark *mark)
 {
 	tail_decode(extra, &mark->intent);
-	mark->history.blank = take_u32(extra + EXTRA_BLANK) & 1;
+	mark->history.blank = take_u32(extra + EXTRA_FLAGS) & FLAG_BLANK;
+	mark->damaged = take_u32(extra + EXTRA_FLAGS) & FLAG_DAMAGED;
 	for (size_t i = 0; i < STORE_DROPPED_MAX; i++)
 		mark->history.dropped[i] = take_u32(extra + TAIL_SIZE + 4 * i);
 }
@@ -63,11 +66,13 @@ void store_note_dropped(struct store_history *history, uint32_t chain)
 	history->dropped[0] = chain;
 }
 
-bool store_is_blank(struct log_disk *disk, int handle)
+int store_read_blank(struct log_disk *disk, int handle, bool *blank)
 {
 	unsigned char magic[sizeof STORE_MAGIC];
-	const ssize_t count = disk->read(disk, handle, magic, sizeof magic, 0, true);
-	return count >= 0 && are_zeros(magic, (size_t)count);
+	const uint64_t missed = pages_missed();
+	const ssize_t count = pages_read(disk, handle, magic, sizeof magic, 0, true);
+	*blank = count >= 0 && pages_missed() == missed && are_zeros(magic, (size_t)count);
+	return count < 0 ? (int)count : 0;
 }
 
 /* A disk of one page, so that the first mark is encoded by the same code as all others. */

@@ -54,6 +54,7 @@ struct store_mark {
 	uint64_t position;
 	uint64_t size; /* that the file has at least */
 	enum store_end end;
+	bool damaged; /* STORE_UNREADABLE stands for a damaged write */
 	bool near; /* there may be a later one ahead of the frames (near.h) */
 	struct log_tail intent; /* the end of the frames that were written with this mark; zeros: none, or not known */
 	struct store_history history;
@@ -61,8 +62,8 @@ struct store_mark {
 };
 
 void store_note_dropped(struct store_history *history, uint32_t chain);
-/* Whether a store that is about to be used has only zeros. A reused one still has its head. */
-bool store_is_blank(struct log_disk *disk, int handle);
+/* Finds out whether a store that is about to be used has only zeros. A reused one still has its head. */
+int store_read_blank(struct log_disk *disk, int handle, bool *blank);
 
 /* Fills the first page: the head for a segment that follows base, and a mark that nothing is durable yet. */
 void store_encode_page(unsigned char page[STORE_FRAMES], const struct log_tail *base, struct log_cell *mark);

@@ -134,8 +134,8 @@ int tear_wipe(struct log_disk *disk, struct log_segment *segment)
 		rc = store_write_zeros(disk, segment->handle, at, end);
 	}
 	free(piece);
-	segment->history.blank = rc == 0 && count >= 0;
-	if (rc != 0 || end == segment->position)
-		return log_lacks(rc) ? 0 : rc;
-	return disk->sync(disk, segment->handle);
+	segment->history.blank = count >= 0;
+	if (rc == 0 && count < 0 && count != -EIO)
+		return (int)count;
+	return rc == 0 && end > segment->position ? disk->sync(disk, segment->handle) : rc;
 }

@@ -28,8 +28,8 @@
 /* Judges what follows the valid frames of the last store, whose latest mark is given. Sets log->last_write, and notes a
  * dropped frame in the segment's history. -ENOMEM, or the disk's error. Blocks. */
 int tear_judge(struct log *log, struct log_segment *segment, const struct store_mark *latest);
-/* Durably wipes all that a torn write may have left after the frames of a blank store. If the disk cannot read that or
- * has no room, the store is blank no longer. Returns the disk's other errors. */
+/* Durably wipes all that a torn write may have left after the frames of a blank store. If the disk cannot read that,
+ * the store is blank no longer. Returns the disk's other errors. */
 int tear_wipe(struct log_disk *disk, struct log_segment *segment);
 
 #endif

@@ -274,7 +274,9 @@ static int make_store(struct log_job *job)
 	if (rc >= 0)
 		rc = disk->size(disk, job->handle, &mark.size);
 	job->store_size = MAX(mark.size, STORE_FRAMES);
-	mark.history.blank = job->mark.history.blank = rc == 0 && store_is_blank(disk, job->handle);
+	if (rc == 0)
+		rc = store_read_blank(disk, job->handle, &mark.history.blank);
+	job->mark = mark;
 	if (rc == 0)
 		rc = store_write_page(disk, job->handle, &job->base, &mark, &job->mark_cell);
 	if (rc == 0)

@@ -95,9 +95,11 @@ static int open_source(struct log_job *job, struct job_step *step, char source[P
 	if (step->handle < 0)
 		return job_fail(job, source, "open", step->handle);
 	unsigned char page[STORE_FRAMES];
-	step->mark.history.blank = store_is_blank(disk, step->handle);
+	int rc = store_read_blank(disk, step->handle, &step->mark.history.blank);
+	if (rc != 0)
+		return job_fail(job, source, "read", rc);
 	store_encode_page(page, &step->base, &step->cell);
-	int rc = disk->write(disk, step->handle, page, sizeof page, 0);
+	rc = disk->write(disk, step->handle, page, sizeof page, 0);
 	return rc == 0 ? 0 : job_fail(job, source, "write", rc);
 }
 

@@ -231,15 +231,6 @@ static int note_dropped(struct log_job *job)
 	return count < 0 ? (int)count : 0;
 }
 
-/* Keeps a blank store blank (segment/tear.h), unless the disk has no room for that. */
-static int wipe_rest(struct log_job *job)
-{
-	const uint64_t from = job->mark.position + FRAME_HEADER_SIZE;
-	const int rc = job->mark.history.blank ? store_write_zeros(job->disk, job->handle, from, job->store_size) : 0;
-	job->mark.history.blank = job->mark.history.blank && rc == 0;
-	return log_lacks(rc) ? 0 : rc;
-}
-
 static int lower_mark(struct log_job *job, const char *path)
 {
 	static const unsigned char zeros[FRAME_HEADER_SIZE];
@@ -253,8 +244,9 @@ static int lower_mark(struct log_job *job, const char *path)
 	}
 	if (rc == 0)
 		rc = pages_write(disk, job->handle, zeros, sizeof zeros, job->mark.position);
-	if (rc == 0)
-		rc = wipe_rest(job);
+	/* A blank store stays so (segment/tear.h). */
+	if (rc == 0 && job->mark.history.blank)
+		rc = store_write_zeros(disk, job->handle, job->mark.position + sizeof zeros, job->store_size);
 	if (rc == 0)
 		rc = disk->sync(disk, job->handle);
 	return rc == 0 ? 0 : job_fail(job, path, "truncating the segment", rc);

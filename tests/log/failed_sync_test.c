@@ -219,17 +219,18 @@ static void the_mark_that_a_start_reads_is_on_the_disk_after_a_failed_sync(void 
 	struct stage stage;
 	struct log_job *job;
 	stage_begin(&stage, seed);
-	script_append_one(stage.log, &stage.model, &stage.dice, 100);
+	for (int i = 0; i < 2; i++)
+		script_append_one(stage.log, &stage.model, &stage.dice, 100);
 	assert_int_equal(log_write_begin(stage.log, true, &job), 0);
 	assert_non_null(job);
 	faulty_disk_fail(stage.faulty, FAULTY_SYNC, 1, -EIO, FAULTY_ONCE);
 	assert_int_equal(run_job(stage.log, job), -EIO);
 	log_close(stage.log);
-	assert_int_equal(marked(stage.memory), 1);
+	assert_int_equal(marked(stage.memory), 2);
 	stage.log = script_open(faulty_disk_door(stage.faulty));
 	struct memory_disk *copy = memory_disk_clone(stage.memory);
 	memory_disk_crash(copy, NULL, NULL);
-	assert_int_equal(marked(copy), 1);
+	assert_int_equal(marked(copy), 2);
 	memory_disk_destroy(copy);
 	stage_end(&stage);
 }

@@ -59,6 +59,10 @@ static void an_idle_log_writes_its_mark_once(void **state)
 	struct log_job *job;
 	assert_int_equal(log_write_begin(log_under_test, true, &job), 0);
 	assert_null(job);
+	/* A new store's mark covers its first round. */
+	script_append_one(log_under_test, &model, &dice, 10);
+	assert_int_equal(log_write_begin(log_under_test, true, &job), 0);
+	assert_null(job);
 	script_append_one(log_under_test, &model, &dice, 10);
 	assert_int_equal(log_write_begin(log_under_test, false, &job), 0);
 	assert_null(job);
@@ -373,9 +377,11 @@ static void a_store_stays_open_while_its_mark_is_written(void **state)
 	/* The stores that were read are the last ones to be closed. */
 	script_expect(&model, log_under_test);
 	script_append_one(log_under_test, &model, &dice, LOG_SEGMENT_SIZE_MIN);
+	for (int i = 0; i < 2; i++)
+		script_append_one(log_under_test, &model, &dice, 100);
 	assert_int_equal(log_write_begin(log_under_test, true, &job), 0);
 	assert_non_null(job);
-	script_append(log_under_test, &model, subject_record(100));
+	script_append(log_under_test, &model, subject_record(LOG_SEGMENT_SIZE_MIN));
 	script_chores(log_under_test);
 	log_job_run(job);
 	subject_end_job(job);

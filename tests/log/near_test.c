@@ -171,8 +171,9 @@ static void expect_noticed(size_t from, size_t to, bool zeros)
 		dice_fill(&dice, bytes, to - from);
 	memory_disk_poke(copy, STORE, from, bytes, to - from);
 	const enum verdict verdict = start(copy, &last);
+	/* Below the mark, damage has its exact extent. In the last round it may be proven. */
 	if (to <= cell)
-		assert_int_equal(verdict, WHOLE);
+		assert_true(verdict == WHOLE || (verdict == UNSURE && last == durable - 1));
 	else if (from <= cell && to >= cell + (size_t)LOG_CELL_SIZE)
 		assert_int_equal(verdict, LOST);
 	if (verdict == WHOLE)

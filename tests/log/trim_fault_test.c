@@ -9,6 +9,7 @@
 
 #include <cmocka.h>
 
+#include "log/state.h"
 #include "tests/log/fixture/damage.h"
 #include "tests/log/fixture/script.h"
 #include "tests/log/fixture/stage.h"
@@ -51,6 +52,7 @@ static void use_prepared(struct stage *stage)
 	struct log_job *job;
 	log_stat(stage->log, &stat);
 	script_fill(stage->log, &stage->scene.model, &stage->scene.dice, stat.segments + 1, 3000);
+	stage->log->round_size = LOG_LARGE_ROUND_SIZE; /* only large rounds reuse a store */
 	/* The segment that became full is sealed before any other chore. */
 	assert_int_equal(log_chore_begin(stage->log, &job), 0);
 	log_job_run(job);
@@ -177,6 +179,7 @@ static void a_trim_beside_a_write_leaves_its_prepared_file_alone(void **state)
 		assert_int_equal(log_write_begin(stage.log, false, &write), 0);
 		assert_non_null(write);
 		trim(&stage, offset_in(&stage, 1, 0));
+		stage.log->round_size = LOG_LARGE_ROUND_SIZE;
 		assert_int_equal(log_chore_begin(stage.log, &chore), 0);
 		assert_non_null(chore);
 		log_job_run(chore);

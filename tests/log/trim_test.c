@@ -9,6 +9,7 @@
 
 #include <cmocka.h>
 
+#include "log/state.h"
 #include "tests/disk/faulty.h"
 #include "tests/log/fixture/outcomes.h"
 #include "tests/log/fixture/scene.h"
@@ -310,6 +311,7 @@ static void recycle(struct stage *stage)
 	struct log_job *job;
 	log_stat(stage->log, &stat);
 	script_fill(stage->log, &stage->scene.model, &stage->scene.dice, stat.segments + 1, 3000);
+	stage->log->round_size = LOG_LARGE_ROUND_SIZE; /* only large rounds reuse a store */
 	stage->least = log_durable(stage->log);
 	for (bool sealed = false; !sealed;) {
 		assert_int_equal(log_chore_begin(stage->log, &job), 0);

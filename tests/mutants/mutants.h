@@ -34,7 +34,7 @@ struct mutant {
 	bool alone;     /* and no others, and no trial: that makes a rare catch quick */
 	bool many;      /* it is hunted in lives with many logs; else in those with one */
 	bool keys;      /* it is hunted in lives with keys */
-	bool aimed;     /* it is hunted in lives that aim at damage (tests/sim/aim.h); else in the others */
+	bool aimed;     /* it is hunted in lives that aim at damage (tests/sim/damage/aim.h); else in the others */
 	uint64_t features; /* that all these lives have */
 };
 

@@ -86,10 +86,8 @@ struct check_append *check_new_append(struct sim *sim, struct node *node, uint32
 	struct world *world = &sim->world;
 	struct check_append *append = add(sim, node, log, expected);
 	append->count = world_chance(world, 700) ? 1 : (uint32_t)world_between(world, 1, CHECK_COUNT_MAX);
-	for (uint32_t i = 0; i < append->count; i++) {
-		const bool large = world_chance(world, sim->aim.large ? 800 : 50);
-		append->sizes[i] = (uint32_t)world_between(world, CHECK_RECORD_SIZE_MIN, large ? CHECK_RECORD_SIZE_MAX : 300);
-	}
+	for (uint32_t i = 0; i < append->count; i++)
+		append->sizes[i] = (uint32_t)world_between(world, CHECK_RECORD_SIZE_MIN, aim_record_size_max(sim));
 	return append;
 }
 

@@ -295,7 +295,7 @@ bool check_entry(struct node *node, uint64_t entry);
 /* Reads again all that it holds for committed. Returns whether all of it could be read. */
 bool check_whole(struct node *node);
 
-/* ---- check_memory.c ---- */
+/* ---- damage/check_memory.c ---- */
 
 /* The member has forgotten no committed entry and no change of members, or is kept from acting on that. */
 void check_memory(struct node *node);

@@ -43,7 +43,7 @@ enum fault {
 	FAULT_MISSING,    /* the last stores or another file go missing, or the last store is cut short */
 	FAULT_NARROW,     /* a link carries few bytes in one direction, so that all messages wait behind a large one */
 	FAULT_OUTAGE,     /* reads of a disk fail for seconds, which must cost nothing */
-	FAULT_STRIKE,     /* a member loses power, and its disk is damaged where it has just written (aim.h) */
+	FAULT_STRIKE,     /* a member loses power, and its disk is damaged where it has just written (damage/aim.h) */
 	FAULT_DRIFT,      /* clocks run at different rates */
 	FAULT_COUNT
 };

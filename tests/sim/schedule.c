@@ -50,18 +50,6 @@ void schedule_isolate(struct sim *sim, unsigned index, uint64_t us)
 	}
 }
 
-static void fire_isolate(void *arg, uint64_t token)
-{
-	struct sim *sim = arg;
-	if (!sim->schedule.calm)
-		schedule_isolate(sim, token % NET_NODES_MAX, token / NET_NODES_MAX);
-}
-
-void schedule_isolate_later(struct sim *sim, unsigned index, uint64_t after_us, uint64_t us)
-{
-	world_after(&sim->world, after_us, fire_isolate, sim, us * NET_NODES_MAX + index);
-}
-
 static void delay(struct sim *sim)
 {
 	struct world *world = &sim->world;
@@ -216,32 +204,6 @@ static void slow_disk(struct sim *sim)
 	world_trace(world, "%s has a slow disk", node->name);
 }
 
-/* A member of another cluster, by whatever mistake, sends something to one of this. */
-static void send_alien(struct sim *sim)
-{
-	static const enum message_type types[] = {MESSAGE_APPEND, MESSAGE_VOTE, MESSAGE_REMOVED};
-	struct world *world = &sim->world;
-	struct node *node = sim_any_up(sim);
-	if (node == NULL || look_machine(node->cluster)->cluster == 0)
-		return;
-	struct message message = {.type = types[world_between(world, 0, 2)],
-	                          .from = world_between(world, 1, UINT32_MAX),
-	                          .cluster = world_between(world, 1, UINT32_MAX),
-	                          .term = look_term(node->cluster) + world_between(world, 1, 4),
-	                          .start = 1,
-	                          .number = 1};
-	if (message.type == MESSAGE_APPEND)
-		message.append = (struct message_append){.commit = UINT32_MAX};
-	if (message.type == MESSAGE_VOTE)
-		message.vote = (struct message_vote){
-			.last_entry = UINT32_MAX, .last_term = message.term, .disrupt = true};
-	if (message.type == MESSAGE_REMOVED)
-		message.configuration = UINT32_MAX;
-	sim_count(sim, FAULT_ALIEN);
-	world_trace(world, "%s hears of another cluster", node->name);
-	host_receive(node, &message);
-}
-
 /* ---- Commands ---- */
 
 static const struct service_member *any_member(struct sim *sim)
@@ -357,7 +319,7 @@ static void (*const troubles[FAULT_COUNT])(struct sim *sim) = {
 	[FAULT_TRANSFER] = transfer,
 	[FAULT_TRIM] = trim,
 	[FAULT_RETAIN] = retain,
-	[FAULT_ALIEN] = send_alien,
+	[FAULT_ALIEN] = schedule_alien,
 	[FAULT_RESTORE] = schedule_restore,
 	[FAULT_MOVE] = schedule_move,
 	[FAULT_TIGHT] = schedule_tight,
@@ -470,9 +432,7 @@ static void draw_faults(struct sim *sim)
 	unsigned of_1000 = (unsigned)world_between(&sim->world, 100, 900);
 	for (unsigned i = 0; i < FAULT_COUNT; i++)
 		schedule->drawn |= world_chance(&sim->world, of_1000) ? FAULT_BIT(i) : 0;
-	schedule->drawn &= ~FAULT_BIT(FAULT_STRIKE);
-	if (sim->aim.kind != AIM_NONE)
-		schedule->drawn = aim_faults(sim, schedule->drawn);
+	schedule->drawn = aim_faults(sim, schedule->drawn);
 	schedule->mild = world_chance(&sim->world, 30) && sim->aim.kind == AIM_NONE;
 	if (schedule->mild)
 		schedule->drawn = FAULT_BIT(FAULT_LOSS);

@@ -50,11 +50,14 @@ void schedule_opens(struct node *node);
 void schedule_cuts(struct node *node);
 /* A node hears nobody for a while, nor is it heard. */
 void schedule_isolate(struct sim *sim, unsigned index, uint64_t us);
-void schedule_isolate_later(struct sim *sim, unsigned index, uint64_t after_us, uint64_t us);
 /* All links and disks work again. */
 void schedule_heal(struct sim *sim);
 /* Within that time the leader is cut off or dies, if this life has such faults. */
 void schedule_blow(struct sim *sim, uint64_t most_us);
+
+/* ---- schedule_alien.c ---- */
+
+void schedule_alien(struct sim *sim);
 
 /* ---- schedule_away.c ---- */
 
@@ -95,7 +98,7 @@ void schedule_mark_damaged(struct node *node, uint64_t durable);
 /* Looks after what was damaged and who was removed. */
 void schedule_look_after(struct sim *sim);
 
-/* ---- schedule_rot.c ---- */
+/* ---- damage/schedule_rot.c ---- */
 
 /* Lets the members scrub every few seconds in some lives, and in all that have flaws. */
 void schedule_scrubs_start(struct sim *sim);
@@ -104,7 +107,7 @@ void schedule_flaw(struct sim *sim);
 /* Whether the node's last flaw is still on its disk. */
 bool schedule_flawed(const struct node *node);
 
-/* ---- schedule_loss.c ---- */
+/* ---- damage/schedule_loss.c ---- */
 
 void schedule_unreadable(struct sim *sim);
 void schedule_missing(struct sim *sim);

@@ -6,11 +6,11 @@
 #define CLOG_TESTS_SIM_SIM_H
 
 #include "tests/mutants/mutants.h"
-#include "tests/sim/aim.h"
 #include "tests/sim/check.h"
 #include "tests/sim/client.h"
 #include "tests/sim/configs.h"
 #include "tests/sim/coordinator.h"
+#include "tests/sim/damage/aim.h"
 #include "tests/sim/excuses/excuses.h"
 #include "tests/sim/excuses/shares.h"
 #include "tests/sim/faults.h"

@@ -156,11 +156,15 @@ static void a_torn_tail_is_cut_only_past_the_mark(void **state)
 	size_t places[3];
 	for (unsigned i = 0; i < 3; i++)
 		places[i] = damage_find(disk, FIRST_STORE, texts[i], strlen(texts[i]), 0);
+	size_t size;
+	unsigned char *bytes = damage_copy(disk, FIRST_STORE, &size);
 	for (unsigned i = 0; i < 2; i++) {
 		damage_flip(disk, FIRST_STORE, places[i]);
 		expect_damaged(i + 1, i + 1);
-		damage_flip(disk, FIRST_STORE, places[i]);
+		/* The start has moved the mark. */
+		memory_disk_put(disk, FIRST_STORE, bytes, size);
 	}
+	free(bytes);
 	damage_flip(disk, FIRST_STORE, places[2]);
 	model_cut(&model, 2);
 	opening_expect_whole();

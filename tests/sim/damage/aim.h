@@ -7,8 +7,8 @@
  * Some aimed lives have no strikes, and end with a *blackout*: all members lose power in the midst of their writes, and
  * a minority stays away. Others end with rot in different records of two members, while the third stays away. In both
  * cases the members that return must elect a leader, and none may be on probation. */
-#ifndef CLOG_TESTS_SIM_AIM_H
-#define CLOG_TESTS_SIM_AIM_H
+#ifndef CLOG_TESTS_SIM_DAMAGE_AIM_H
+#define CLOG_TESTS_SIM_DAMAGE_AIM_H
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -46,8 +46,10 @@ struct aim {
 /* Decides whether the life is aimed, which one seed in three is. Call it before anything else is drawn. */
 void aim_init(struct sim *sim);
 void aim_finish(struct sim *sim);
-/* The kinds of faults of an aimed life, as FAULT_BIT, given those that it has drawn. */
+/* The kinds of faults of the life, as FAULT_BIT, given those that it has drawn. */
 uint64_t aim_faults(struct sim *sim, uint64_t drawn);
+/* Draws the largest size of a client's next record. */
+uint32_t aim_record_size_max(struct sim *sim);
 /* Call it once the end of the trouble is known. */
 void aim_start(struct sim *sim);
 /* A step of the member is over. */

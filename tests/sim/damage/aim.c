@@ -1,4 +1,4 @@
-#include "tests/sim/aim.h"
+#include "tests/sim/damage/aim.h"
 
 #include <sys/param.h>
 
@@ -32,9 +32,16 @@ uint64_t aim_faults(struct sim *sim, uint64_t drawn)
 	                       FAULT_BIT(FAULT_DELAY) | FAULT_BIT(FAULT_CUT) | FAULT_BIT(FAULT_POWER) |
 	                       FAULT_BIT(FAULT_KILL) | FAULT_BIT(FAULT_MIDST) | FAULT_BIT(FAULT_TRANSFER) |
 	                       FAULT_BIT(FAULT_TRIM) | FAULT_BIT(FAULT_DRIFT);
+	if (sim->aim.kind == AIM_NONE)
+		return drawn & ~FAULT_BIT(FAULT_STRIKE);
 	if (sim->aim.kind == AIM_STRIKES)
 		return (drawn & (brief | FAULT_BIT(FAULT_JOIN))) | FAULT_BIT(FAULT_STRIKE) | FAULT_BIT(FAULT_TRANSFER);
 	return (drawn & brief) | FAULT_BIT(FAULT_AWAY) | (sim->aim.large ? FAULT_BIT(FAULT_TRIM) : 0);
+}
+
+uint32_t aim_record_size_max(struct sim *sim)
+{
+	return world_chance(&sim->world, sim->aim.large ? 800 : 50) ? CHECK_RECORD_SIZE_MAX : 300;
 }
 
 /* ---- Strikes ---- */
@@ -77,6 +84,13 @@ static void fire_append(void *arg, uint64_t token)
 		client_append(node, SERVICE_ANYWHERE);
 }
 
+static void fire_isolate(void *arg, uint64_t token)
+{
+	struct node *node = arg;
+	if (!node->sim->schedule.calm)
+		schedule_isolate(node->sim, node->index, WORLD_SECOND);
+}
+
 /* Schedules a strike within that time. A leader may first be cut off, so that its last entries are never committed. */
 static void plan_strike(struct node *node, enum aim_target target, uint64_t most_us)
 {
@@ -88,7 +102,7 @@ static void plan_strike(struct node *node, enum aim_target target, uint64_t most
 	if (target == AIM_LAST_WRITE || !look_leads(node->cluster) || !world_chance(world, 700))
 		return;
 	const uint64_t alone_us = world_between(world, 0, us);
-	schedule_isolate_later(sim, node->index, alone_us, WORLD_SECOND);
+	world_after(world, alone_us, fire_isolate, node, 0);
 	for (unsigned i = 0; i < ALONE_APPENDS; i++)
 		world_after(world, world_between(world, alone_us, us), fire_append, node, 0);
 }

@@ -1,0 +1,29 @@
+/* A member of another cluster, by whatever mistake, sends something to one of this. */
+#include "tests/sim/look.h"
+#include "tests/sim/schedule.h"
+#include "tests/sim/sim.h"
+
+void schedule_alien(struct sim *sim)
+{
+	static const enum message_type types[] = {MESSAGE_APPEND, MESSAGE_VOTE, MESSAGE_REMOVED};
+	struct world *world = &sim->world;
+	struct node *node = sim_any_up(sim);
+	if (node == NULL || look_machine(node->cluster)->cluster == 0)
+		return;
+	struct message message = {.type = types[world_between(world, 0, 2)],
+	                          .from = world_between(world, 1, UINT32_MAX),
+	                          .cluster = world_between(world, 1, UINT32_MAX),
+	                          .term = look_term(node->cluster) + world_between(world, 1, 4),
+	                          .start = 1,
+	                          .number = 1};
+	if (message.type == MESSAGE_APPEND)
+		message.append = (struct message_append){.commit = UINT32_MAX};
+	if (message.type == MESSAGE_VOTE)
+		message.vote = (struct message_vote){
+			.last_entry = UINT32_MAX, .last_term = message.term, .disrupt = true};
+	if (message.type == MESSAGE_REMOVED)
+		message.configuration = UINT32_MAX;
+	sim_count(sim, FAULT_ALIEN);
+	world_trace(world, "%s hears of another cluster", node->name);
+	host_receive(node, &message);
+}
