@@ -40,3 +40,12 @@ jobs_run = ['-B', files('jobs.py'), meson.project_build_root()]
 test('faults_jobs', python, args: [jobs_run, '--jobs', '3000', '--spread', '18', '--faults', 'kill_leader,cut_all_power'],
   suite: ['faults', 'long'], priority: 2, timeout: 400, depends: [clogd, clog])
 test('faults_jobs_all', python, args: jobs_run, suite: ['faults', 'slow'], priority: 2, timeout: 1800, depends: [clogd, clog])
+test('damage_check', python, args: ['-B', files('test_damage_check.py')], suite: 'faults')
+damage_run = ['-B', files('damage.py'), meson.project_build_root()]
+test('faults_damage', python, args: [damage_run,
+    '--only', 'append:store:last.body:bit:*', '--only', 'append:store:last@*', '--only', 'idle:store:record+mark:*',
+    '--only', 'growth_left_behind:store:changes:bit:*', '--only', 'growth_left_behind:store:change1*:zeros:*',
+    '--only', 'long_term:store:term*:zeros:good_briefly'],
+  suite: ['faults', 'long'], priority: 2, timeout: 600, depends: [clogd, clog])
+test('faults_damage_all', python, args: damage_run, suite: ['faults', 'slow'], priority: 2, timeout: 3600,
+  depends: [clogd, clog])
