@@ -49,3 +49,8 @@ test('faults_damage', python, args: [damage_run,
   suite: ['faults', 'long'], priority: 2, timeout: 600, depends: [clogd, clog])
 test('faults_damage_all', python, args: damage_run, suite: ['faults', 'slow'], priority: 2, timeout: 3600,
   depends: [clogd, clog])
+blackout_run = ['-B', files('blackout.py'), meson.project_build_root()]
+test('faults_blackout', python, args: [blackout_run, '--rounds', '2'], suite: ['faults', 'long'], priority: 2,
+  timeout: 600, depends: [clogd, clog])
+test('faults_blackout_all', python, args: blackout_run, suite: ['faults', 'slow'], priority: 2, timeout: 1800,
+  depends: [clogd, clog])
