@@ -26,7 +26,8 @@ static bool find_in_items(const unsigned char *bytes, const struct frame_header 
 		const uint32_t data = at + ITEM_HEADER_SIZE, size = MIN(take_u32(bytes + at), end - data);
 		*flaw = (struct flaw){{at, data},
 		                      {data, data + size},
-		                      crc32c(bytes + data, size) ^ frame_item_crc(bytes + at, frame_item_offset(header, i))};
+		                      crc32c(bytes + data, size) ^
+		                              frame_item_crc(bytes + at, frame_item_offset(header, i))};
 		if (flaw->syndrome != 0 || size != take_u32(bytes + at))
 			return true;
 		at = data + size;
@@ -41,8 +42,9 @@ static bool find_in_notes(const unsigned char *bytes, const struct frame_header 
 	for (uint32_t group = 0; size > 0 && group * NOTES_GROUP < header->shown.count; group++) {
 		const uint32_t row = table + group * NOTES_ROW_SIZE, end = MAX(begin, MIN(take_u32(bytes + row), size));
 		const uint32_t checksum = notes_checksum(header, group, bytes + table + begin, end - begin);
-		*flaw = (struct flaw){
-			{row, row + NOTES_ROW_SIZE}, {table + begin, table + end}, checksum ^ take_u32(bytes + row + 4)};
+		*flaw = (struct flaw){{row, row + NOTES_ROW_SIZE},
+		                      {table + begin, table + end},
+		                      checksum ^ take_u32(bytes + row + 4)};
 		if (flaw->syndrome != 0 || end != take_u32(bytes + row))
 			return true;
 		begin = end;

@@ -31,9 +31,9 @@ int end_note_all(struct log *log, struct clog_error *err);
  * loss of frames in `mark`, unless a stop marker (near.h) proves that none is missing. Returns the disk's error. */
 int end_lose_near(struct log_disk *disk, const struct log_segment *segment, struct store_mark *mark);
 /* Call this after reading the last store's frames. Finds out why they end, and updates the head's mark->end.
- * `latest` is that or the near mark. -EIO if the store now reads differently.
- * `lost` says that the durable mark was lost: then -EBADMSG if a later frame shows that the log went
- * on, and -EIO if a page that could show it is unreadable. Also -ENOMEM, or the disk's error. */
+ * `latest` is that or the near mark. -EIO if the store now reads differently. `lost` says that the durable mark was
+ * lost: then -EBADMSG if a later frame shows that the log went on, and -EIO if a page that could show it is unreadable.
+ * Also -ENOMEM, or the disk's error. */
 int end_judge(struct log *log, struct log_segment *segment, struct store_mark *mark, const struct store_mark *latest,
               bool lost);
 /* Gives the durable mark to write when a store's first page has to be rewritten. */

@@ -23,8 +23,8 @@ int settle_add(struct settle *settle, const void *bytes, size_t size, uint64_t p
 /* Writes the remaining bytes if rc is 0, and frees the buffer in any case. Returns rc, or the disk's error. */
 int settle_finish(struct settle *settle, int rc);
 /* Durably rewrites the store's mark, wipes the bytes after the last frame, and moves the mark to that frame's end. With
- * `lost`, the mark is a replacement
- * for one that could not be read. With `near_lost`, the caller has just cleared its flag `near`. */
+ * `lost`, the mark is a replacement for one that could not be read. With `near_lost`, the caller has just cleared its
+ * flag `near`. */
 int settle_end(struct log_disk *disk, struct log_segment *segment, const struct store_mark *mark, bool lost,
                bool near_lost);
 

@@ -10,8 +10,9 @@
  * missing, so another member can repair it.
  *
  * The mark is written with the next frames under the same sync, and once more when the log falls idle, so it lags by
- * one round. A start drops an invalid frame past the mark, and judges whether it was torn or damaged (tear.h). Anything invalid below the mark, or in an earlier store, is damage: it is never
- * cut off, and later records keep their offsets. See recover.h and settle.h for a start, and log.h for repairs.
+ * one round. A start drops an invalid frame past the mark, and judges whether it was torn or damaged (tear.h). Anything
+ * invalid below the mark, or in an earlier store, is damage: it is never cut off, and later records keep their offsets.
+ * See recover.h and settle.h for a start, and log.h for repairs.
  * In writing/, truncate.c, trim.c and install.h each order their steps so that a crash at any point leaves a log that
  * opens.
  *

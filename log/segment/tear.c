@@ -8,9 +8,8 @@
 #include <sys/param.h>
 
 #define SECTOR_SIZE 512U
-#define SHORT_WRITE_ZEROS 32U     /* at a frame's end; its runs and padding end with fewer */
-#define WIPE_PIECE (32U << 10)    /* bytes that are read at a time */
-#define WIPE_GAP_SIZE (1U << 20)  /* so many zeros in a row end the search for remains of a torn write */
+#define WIPE_PIECE (32U << 10)   /* bytes that are read at a time */
+#define WIPE_GAP_SIZE (1U << 20) /* so many zeros in a row end the search for remains of a torn write */
 
 /* The first frame that is not valid. */
 struct suspect {
@@ -32,19 +31,18 @@ static int load(struct suspect *suspect, struct log_disk *disk, int handle, uint
 	return count < 0 ? (int)count : 0;
 }
 
-/* The frame's share of the sector with that place. */
+/* The frame's share of the sector with that place, without a stop marker that is still there. */
 static struct flaw_span share_of(const struct suspect *suspect, uint32_t place)
 {
 	const uint64_t sector = (suspect->position + place) / SECTOR_SIZE * SECTOR_SIZE;
-	return (struct flaw_span){sector > suspect->position ? (uint32_t)(sector - suspect->position) : 0,
+	const uint32_t first = memcmp(suspect->bytes, NEAR_STOP, NEAR_STOP_SIZE) == 0 ? NEAR_STOP_SIZE : 0;
+	return (struct flaw_span){sector > suspect->position ? (uint32_t)(sector - suspect->position) : first,
 	                          (uint32_t)MIN(sector + SECTOR_SIZE - suspect->position, suspect->size)};
 }
 
 static bool is_blank(const struct suspect *suspect, uint32_t place)
 {
-	struct flaw_span share = share_of(suspect, place);
-	if (share.begin == 0 && memcmp(suspect->bytes, NEAR_STOP, NEAR_STOP_SIZE) == 0)
-		share.begin = NEAR_STOP_SIZE;
+	const struct flaw_span share = share_of(suspect, place);
 	return are_zeros(suspect->bytes + share.begin, share.end - share.begin);
 }
 
@@ -52,20 +50,17 @@ static bool is_blank(const struct suspect *suspect, uint32_t place)
 static bool is_unwritten(const struct suspect *suspect, uint32_t place)
 {
 	const struct flaw_span share = share_of(suspect, place);
-	return is_blank(suspect, place) ||
-	       ((share.begin > 0 || !frame_has_magic(suspect->bytes)) &&
-	        near_may_be_cell(suspect->position + share.begin, suspect->bytes + share.begin, share.end - share.begin));
+	return is_blank(suspect, place) || ((share.begin > 0 || !frame_has_magic(suspect->bytes)) &&
+	                                    near_may_be_cell(suspect->position + share.begin,
+	                                                     suspect->bytes + share.begin, share.end - share.begin));
 }
 
 static bool may_be_torn(const struct suspect *suspect, struct flaw_span span)
 {
-	if (span.begin == span.end)
-		return false;
 	for (uint32_t place = span.begin; place < span.end; place += SECTOR_SIZE)
 		if (is_unwritten(suspect, place))
 			return true;
-	const uint32_t rest = MIN(span.end - 1, suspect->size - SHORT_WRITE_ZEROS);
-	return is_unwritten(suspect, span.end - 1) || are_zeros(suspect->bytes + rest, suspect->size - rest);
+	return span.begin < span.end && is_unwritten(suspect, span.end - 1);
 }
 
 /* Rule 3 of tear.h. */
@@ -74,7 +69,7 @@ static bool has_other_damage(const struct log *log, const struct log_segment *se
 	bool found = latest->flawed;
 	for (const struct log_damage *damage = log->damage; damage < log->damage + log->damage_count; damage++)
 		found = found || (damage->segment == segment->base.entry + 1 &&
-		                  damage->position + damage->size >= segment->position / PAGES_SIZE * PAGES_SIZE);
+		                  damage->position + damage->size >= segment->position);
 	return found;
 }
 
@@ -95,7 +90,8 @@ static void judge(struct log *log, struct log_segment *segment, const struct sto
 	                                         : flaw_is_one_bit_of_header(suspect->bytes, end, &place);
 	if (!intended && !suspect->has_header && !one_bit)
 		return;
-	const bool torn = !latest->history.blank || may_be_torn(suspect, flaw.first) || may_be_torn(suspect, flaw.second);
+	const bool torn = !latest->history.blank || may_be_torn(suspect, flaw.first) ||
+	                  may_be_torn(suspect, flaw.second);
 	last = intended ? latest->intent : last;
 	log->last_write = (struct log_last_write){.first_entry = end->entry + 1,
 	                                          .last_entry = MAX(last.entry, end->entry + 1),

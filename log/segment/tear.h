@@ -5,14 +5,14 @@
  * may have been acknowledged. Both are dropped. But after damage the log's end is unsure (end.h), which puts a member on
  * probation. A power cut tears the last write of almost every member, so only *proven* damage may do that.
  *
- * A tear leaves each sector either as it was or as it was written. And a write that ends early leaves the rest of its
- * frame as it was. So each of these proves damage:
+ * A tear leaves each sector either as it was or as it was written, and so does a write that the kernel ends early. So
+ * each of these proves damage:
  * 1. Flipping one bit makes the frame valid. Old bytes may by chance differ from the new ones in just that bit, or seem
  *    to (frame/flaw.h). That costs a probation, and no record.
  * 2. The store was *blank*, and no sector of the frame's wrong part still is. A blank store has only zeros after its
  *    frames, apart from the near mark's cells and stop marker (near.h). Every store is blank unless it was reused, and a
  *    truncation or a start wipes what it drops in order to keep it so. The mark says whether the store is blank.
- * 3. The disk has also damaged the mark, or synced frames in the same page.
+ * 3. The disk has also damaged the mark, or the synced frame just before the write.
  *
  * Each round's mark names the end of that round, its *intent*. So a start notices a write of which nothing is left, and
  * can say what it drops. Without an intent, only something that looks like the next frame is judged.
