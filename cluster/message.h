@@ -65,6 +65,7 @@ struct message_vote {
 struct message_vote_result {
 	bool granted, pre;
 	bool conditional; /* it counts only if all voters give theirs (probation.h) */
+	bool standby;     /* the sender is no voter by its own log */
 };
 
 struct message_append {

@@ -218,6 +218,7 @@ enum mutation {
 	MUTANT_CUT_KEEPS_MEMBERS,
 	MUTANT_GUESSED_TERM_TRUSTED,
 	MUTANT_UNCOMMITTED_NOT_REPAIRED,
+	MUTANT_STANDBY_NOT_ASKED,
 };
 /* The one that is on. */
 extern enum mutation cluster_mutant;

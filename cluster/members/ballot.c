@@ -10,15 +10,39 @@ static size_t place_of(const struct ballot *ballot, uint64_t member)
 	return i;
 }
 
-static bool all_have_voted(const struct cluster *cluster, const struct machine_members *members)
+/* Whether all others in this role have answered. A voter's answer must be its vote. */
+static bool all_have_voted(const struct cluster *cluster, const struct machine_members *members, enum service_role role)
 {
+	const struct ballot *ballot = &cluster->members.ballot;
 	for (size_t i = 0; i < members->count; i++) {
 		const struct service_member *member = &members->members[i];
-		if (member->role == SERVICE_VOTER && member->id != cluster->identity.id &&
-		    place_of(&cluster->members.ballot, member->id) == cluster->members.ballot.count)
+		const size_t place = place_of(ballot, member->id);
+		if (member->role == role && member->id != cluster->identity.id &&
+		    (place == ballot->count || (role == SERVICE_VOTER && !ballot->votes[place].vote_result.granted)))
 			return false;
 	}
 	return true;
+}
+
+/* Whether a standby may be a voter by an entry that is committed, and that no voter has any longer (guesses.h, 14). */
+static bool needs_standbys(const struct cluster *cluster, bool pre)
+{
+	return !pre && machine_voters(&cluster->machine.members) == 2 && !MUTANT(STANDBY_NOT_ASKED);
+}
+
+void ballot_ask_standbys(struct cluster *cluster, const struct message *request)
+{
+	const struct machine_members *members = &cluster->machine.members;
+	for (size_t i = 0; needs_standbys(cluster, request->vote.pre) && i < members->count; i++)
+		if (members->members[i].role == SERVICE_STANDBY)
+			peer_send(cluster, members->members[i].id, request);
+}
+
+/* Whether a standby confirms that it is one. Its log may be longer, but then has nothing committed that the voters lack. */
+static bool abstains(const struct cluster *cluster, const struct message *vote)
+{
+	return vote->vote_result.standby && !vote->vote_result.pre && vote->term == core_term(cluster->core) &&
+	       !machine_is_voter(&cluster->machine.members, vote->from);
 }
 
 /* Whether all voters have voted for this member, also those of the previous configuration if it may return. */
@@ -26,7 +50,10 @@ static bool is_complete(const struct cluster *cluster)
 {
 	const struct machine *machine = &cluster->machine;
 	bool committed = machine->members.entry <= cluster->commit;
-	return all_have_voted(cluster, &machine->members) && (committed || all_have_voted(cluster, &machine->before));
+	return all_have_voted(cluster, &machine->members, SERVICE_VOTER) &&
+	       (committed || all_have_voted(cluster, &machine->before, SERVICE_VOTER)) &&
+	       (!needs_standbys(cluster, cluster->members.ballot.pre) ||
+	        all_have_voted(cluster, &machine->members, SERVICE_STANDBY));
 }
 
 static void give(struct cluster *cluster, const struct message *vote)
@@ -38,7 +65,7 @@ static void give(struct cluster *cluster, const struct message *vote)
 void ballot_take(struct cluster *cluster, const struct message *vote)
 {
 	struct ballot *ballot = &cluster->members.ballot;
-	if (!vote->vote_result.granted || core_role(cluster->core) != CORE_CANDIDATE) {
+	if ((!vote->vote_result.granted && !abstains(cluster, vote)) || core_role(cluster->core) != CORE_CANDIDATE) {
 		give(cluster, vote);
 		return;
 	}

@@ -4,7 +4,8 @@
  * that it acknowledged and votes that it gave, so the cluster could lose committed entries. cluster/guesses.h lists
  * the ways in which a member forgets. It is then on probation until a newly elected leader has brought it up to date:
  * - Its vote is conditional: it counts only for a candidate that every voter votes for. The longest log of all has
- *   every acknowledged entry; the longest of a majority that includes this member may not (ballot.c).
+ *   every acknowledged entry; the longest of a majority that includes this member may not (ballot.c). With two voters,
+ *   every standby must answer too.
  * - It accepts entries, and so counts towards a majority, only from a leader elected since. Either that leader got this
  *   member's conditional vote and all others, and says so in each append (message.elected). Or its term is later than
  *   any earlier leader's. To force that, the member asks the leader for the log's end, which makes a majority confirm
@@ -74,6 +75,8 @@ void probation_look(struct cluster *cluster);
 
 /* ---- ballot.c ---- */
 
+/* Call it with each request that Raft sends to a voter. Sends it to the standbys too, if their answers are needed. */
+void ballot_ask_standbys(struct cluster *cluster, const struct message *request);
 /* Passes a received vote to Raft. Conditional votes are held back until every voter has voted for this member. */
 void ballot_take(struct cluster *cluster, const struct message *vote);
 /* As leader: the number of the member's run in which it voted for this leader, if all voters did; otherwise 0. */
