@@ -89,6 +89,7 @@ void entries_reread(struct cluster *cluster, const struct log_frame *frame)
 		describe_step(step, &after, frame);
 	if (after.entry != cluster->applied.entry)
 		return;
+	cluster->guesses.end_entry = 0;
 	cluster->applied.next_offset = after.next_offset;
 	cluster->applied.stream_size = after.stream_size;
 }
@@ -237,7 +238,11 @@ static int cut(struct cluster *cluster, uint64_t first)
 		cluster->machine.entry = first - 1;
 		return 0;
 	}
+	/* What a cut entry has proven about the entries before it stays true. */
+	const bool one_log = cluster->hidden_level.entry == 0 && !catalog_active(&cluster->machine.logs);
 	rc = entries_load_machine(cluster, first - 1, &err);
+	if (one_log)
+		cluster->hidden_level.entry = 0;
 	if (MUTANT(CUT_KEEPS_MEMBERS))
 		cluster->guesses.rebuilt = false;
 	force_cut(cluster, first);
@@ -331,13 +336,15 @@ static bool hide_trimmed(struct cluster *cluster, const struct step *step)
 	return rc != VERDICT_WAIT;
 }
 
-/* Applying it would count the records of all logs as the default log's. So the member stays behind while it can expect a
- * repair. */
-static bool awaits_repair(const struct cluster *cluster, const struct step *step)
+/* Applying the step would count the records of all logs as the default log's, or the last step would leave the log's end
+ * unknown. So the member stays behind while it can expect a repair. */
+static bool awaits_repair(const struct cluster *cluster, const struct step *step, uint64_t last)
 {
-	const uint64_t entry = cluster->hidden_level.entry;
-	return step->lost && step->after.entry == entry && !cluster_alone(cluster) && !cluster_leads(cluster) &&
-	       cluster->peers.mend.tries < MEND_TRIES && cluster->storage.reclaim.given_up < entry;
+	const uint64_t entry = step->after.entry;
+	const struct step *final = step->unread ? entries_step(cluster, last) : NULL;
+	return ((step->lost && entry == cluster->hidden_level.entry) || (final != NULL && final->unread)) &&
+	       !cluster_alone(cluster) && !cluster_leads(cluster) && cluster->peers.mend.tries < MEND_TRIES &&
+	       cluster->storage.reclaim.given_up < entry;
 }
 
 void entries_apply(struct cluster *cluster)
@@ -354,12 +361,13 @@ void entries_apply(struct cluster *cluster)
 	while (cluster->steps.first < cluster->steps.end &&
 	       cluster->steps.all[cluster->steps.first].after.entry <= last) {
 		struct step *step = &cluster->steps.all[cluster->steps.first];
-		if (awaits_repair(cluster, step) || (step->trim && !hide_trimmed(cluster, step)))
+		if (awaits_repair(cluster, step, last) || (step->trim && !hide_trimmed(cluster, step)))
 			break;
 		cluster->steps.first++;
 		uint64_t time_ns = step->records ? step->after.time_ns : cluster->applied.time_ns;
 		cluster->applied = step->after;
 		cluster->applied.time_ns = time_ns;
+		cluster->guesses.end_entry = step->unread ? step->after.entry : 0;
 		force_apply(cluster, step);
 		if (step->trim)
 			served_trim_only(cluster, step->offset);

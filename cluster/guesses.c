@@ -1,3 +1,4 @@
+#include "cluster/machine/names.h"
 #include "cluster/state.h"
 
 #include <errno.h>
@@ -85,6 +86,16 @@ void guesses_spare(const struct cluster *cluster, struct message *message)
 }
 
 /* ---- Members ---- */
+
+uint64_t guesses_cluster(const struct cluster *cluster)
+{
+	return cluster->machine_broken && cluster->role != CORE_LEADER ? 0 : cluster->machine.cluster;
+}
+
+bool guesses_allow_cluster(const struct cluster *cluster, uint64_t id)
+{
+	return cluster->machine_broken && (cluster->guesses.founder || origin_follows(id, cluster->machine.cluster));
+}
 
 /* libraft takes other members only as a follower. The only voter cannot step down, so its Raft starts again. */
 static int stop_leading(struct cluster *cluster)

@@ -16,7 +16,8 @@
  *  5. The whole folder is an old copy: probation (data/birth.h). If old and new files are mixed, the member does not start.
  *
  * Ends of logs
- *  6. Damage hides which logs an applied entry had records of. The member confirms no read as fresh (served_knows_ends).
+ *  6. Damage hides which logs a committed entry had records of, or how many. The member waits for the repair before it
+ *     applies that entry, and if none comes, confirms no read as fresh (served_knows_ends).
  *
  * Terms of entries
  *  7. Damage hides headers. The log gives those entries the term before them, which is right only if the next known entry
@@ -38,9 +39,12 @@
  *     this member counts that entry as stored. With that note it neither leads nor answers alone (cluster_lacks_members).
  *     Older versions drop the note, so it is made again at each start.
  * 14. A lost end had changes of members. An election on probation needs every voter of the older configuration, and one of
- *     them has the next. If there was no other voter, 13 applies.
+ *     them has the next. If there was no other voter, 13 applies. If there was just one, this member and a promoted
+ *     standby are a majority without it, so the standbys must answer too (members/ballot.c).
  * 15. The state machine is rebuilt, after a repair or a truncation, and has other members than Raft. Every rebuild is
- *     entries_load_machine, after which guesses_look tells Raft, before the member handles anything else. */
+ *     entries_load_machine, after which guesses_look tells Raft, before the member handles anything else.
+ * 16. Damage hides the first configuration or a recovery, so the cluster's id is a guess. The member then refuses no
+ *     member of its configuration for another id, and tells no id unless it leads. Else nobody would repair it. */
 #ifndef CLOG_CLUSTER_GUESSES_H
 #define CLOG_CLUSTER_GUESSES_H
 
@@ -54,6 +58,8 @@ struct message;
 
 struct guesses {
 	uint64_t first_entry, last_entry; /* of the unapplied entries whose terms are guessed; 0: there are none */
+	uint64_t end_entry;               /* the applied entry, if damage hides where its records end */
+	bool founder;                     /* damage hides the first configuration, which gives the cluster its id */
 	bool rebuilt;                     /* Raft has not been given the members since the state machine was rebuilt */
 };
 
@@ -64,6 +70,10 @@ int guesses_load_terms(struct cluster *cluster);
 void guesses_drop(struct cluster *cluster, uint64_t entry);
 /* Turns a leader's append or snapshot into a heartbeat, if it would replace guessed entries that are the leader's own. */
 void guesses_spare(const struct cluster *cluster, struct message *message);
+/* The cluster's id for other members; 0 if that may be wrong. */
+uint64_t guesses_cluster(const struct cluster *cluster);
+/* Whether damage may explain that a member of the configuration has this other id. */
+bool guesses_allow_cluster(const struct cluster *cluster, uint64_t id);
 /* Brings Raft's members and terms up to date. Call it first in every turn. */
 void guesses_look(struct cluster *cluster);
 

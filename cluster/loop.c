@@ -281,7 +281,7 @@ static void say_self(void *arg, struct wire_hello *hello)
 {
 	const struct cluster_loop *loop = arg;
 	const struct cluster *cluster = loop->host.cluster;
-	hello->cluster = cluster->machine.cluster;
+	hello->cluster = guesses_cluster(cluster);
 	hello->member = cluster->identity.id;
 	hello->needed_level = cluster->machine.logs.level;
 	hello->copy = probation_on(cluster);

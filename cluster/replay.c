@@ -102,6 +102,7 @@ static int note_change(struct cluster *cluster, uint64_t entry, const struct cat
 static int pass_over(struct cluster *cluster, uint64_t entry, const struct catalog_change *change)
 {
 	cluster->machine_broken = true;
+	cluster->guesses.founder = cluster->guesses.founder || cluster->machine.members.entry == 0;
 	cluster->machine.entry = cluster->broken_entry = entry;
 	if (change == NULL || catalog_apply(&cluster->machine.logs, change) != 0)
 		cluster->machine.logs.lost = true;
@@ -193,6 +194,7 @@ int entries_load_machine(struct cluster *cluster, uint64_t entry, struct clog_er
 	machine_finish(&cluster->machine);
 	cluster->machine_broken = false;
 	cluster->hidden_level.entry = 0;
+	cluster->guesses.founder = false;
 	cluster->guesses.rebuilt = true;
 	int rc = load_state(cluster, entry, err);
 	if (rc == 0)

@@ -40,7 +40,7 @@ static void plain_log(const struct cluster *cluster, struct service_log *log)
 static void limit_to_known(const struct cluster *cluster, struct service_log *log)
 {
 	const struct hidden_level *hidden = &cluster->hidden_level;
-	if (hidden->entry == 0 || !cluster->logs.served.lost)
+	if (hidden->entry == 0 || hidden->entry > cluster->applied.entry || !cluster->logs.served.lost)
 		return;
 	if (catalog_active(&cluster->logs.served) ? log->time_ns != 0
 	                                          : cluster_alone(cluster) || cluster->role == CORE_LEADER)
@@ -52,8 +52,8 @@ static void limit_to_known(const struct cluster *cluster, struct service_log *lo
 bool served_knows_ends(const struct cluster *cluster)
 {
 	const struct catalog *served = &cluster->logs.served;
-	return !served->lost ||
-	       (!catalog_active(served) && (cluster->hidden_level.entry == 0 || cluster->role == CORE_LEADER));
+	const bool hidden = cluster->hidden_level.entry != 0 || cluster->guesses.end_entry == cluster->applied.entry;
+	return !served->lost || (!catalog_active(served) && (!hidden || cluster->role == CORE_LEADER));
 }
 
 bool served_log(const struct cluster *cluster, uint32_t id, struct service_log *log)

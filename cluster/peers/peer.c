@@ -144,7 +144,7 @@ void peer_send_now(struct cluster *cluster, uint64_t id, const char *address, st
 	if (cluster->members.twin.shut_out || (message->type != MESSAGE_ALIVE && !writer_vote_saved(cluster)))
 		return;
 	message->from = cluster->identity.id;
-	message->cluster = cluster->machine.cluster;
+	message->cluster = cluster->guesses.founder ? guesses_cluster(cluster) : cluster->machine.cluster;
 	message->level = CATALOG_LEVEL_MAX;
 	message->start = cluster->start;
 	message->number = ++cluster->peers.sent_number;
@@ -366,9 +366,13 @@ void peer_send_core(void *arg, uint64_t id, const struct message *message)
 		room_report(cluster, &full.append_result);
 	if (full.type == MESSAGE_VOTE)
 		full.vote.conditional = true;
-	if (full.type == MESSAGE_VOTE_RESULT)
+	if (full.type == MESSAGE_VOTE_RESULT) {
 		full.vote_result.conditional = probation_on(cluster);
+		full.vote_result.standby = !machine_is_voter(&cluster->machine.members, cluster->identity.id);
+	}
 	peer_send(cluster, id, &full);
+	if (full.type == MESSAGE_VOTE)
+		ballot_ask_standbys(cluster, &full);
 }
 
 void cluster_writable(struct cluster *cluster, uint64_t member)

@@ -246,7 +246,7 @@ static bool is_alien(const struct cluster *cluster, const struct message *messag
 		return message->type == MESSAGE_JOIN;
 	const struct origin_side self = {own, machine_members_has(members, cluster->identity.id)};
 	const struct origin_side other = {message->cluster, machine_members_has(members, message->from)};
-	return !origin_agrees(self, other);
+	return !origin_agrees(self, other) && !(other.known && guesses_allow_cluster(cluster, other.cluster));
 }
 
 /* Who is not heard may have been removed, and not know it: then it asks in vain. */

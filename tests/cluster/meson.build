@@ -30,7 +30,7 @@ foreach place, more : {'several_allocation': [test_allocation_dep], 'members/joi
     'members/probation': [], 'members/progress': [], 'data/birth': [],
     'data/recover': [],
     'members/bootstrap': [], 'members/broker': [],
-    'logs/logs': [], 'damage': [], 'unreadable': [], 'lost': [], 'storage/reclaim': [], 'storage/space': [], 'storage/drain': [], 'readers/readers': [],
+    'logs/logs': [], 'damage': [], 'guesses': [], 'unreadable': [], 'lost': [], 'storage/reclaim': [], 'storage/space': [], 'storage/drain': [], 'readers/readers': [],
     'commands/survey': [], 'readers/stranded': [], 'readers/resume': [], 'logs/parts': [], 'keys/configs': [],
     'keys/room': [], 'keys/costs': [], 'keys/letters': [], 'keys/newest': [], 'keys/rounds': [small_rounds_dep],
     'keys/leftover': [small_rounds_dep],

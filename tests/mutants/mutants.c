@@ -376,6 +376,7 @@ const struct mutant mutants[] = {
          INSIDE(BROKER_NOT_SOUGHT),
          .bound = 2000},
 #include "tests/mutants/mutants_agenda.def"
+#include "tests/mutants/mutants_damage.def"
 #include "tests/mutants/mutants_dedup.def"
 #include "tests/mutants/mutants_early.def"
 #include "tests/mutants/mutants_ids.def"
