@@ -9,6 +9,7 @@ struct faulty_disk {
 	struct log_disk *inner;
 	pthread_mutex_t mutex;
 	unsigned calls, nth, count;
+	size_t unit_size;
 	int error;
 	enum faulty_way way;
 	bool fired;
@@ -75,9 +76,10 @@ static ssize_t faulty_read(struct log_disk *door, int handle, void *data, size_t
 static int faulty_write(struct log_disk *door, int handle, const void *data, size_t size, uint64_t position)
 {
 	int rc = strike(door, FAULTY_WRITE);
+	const size_t unit = ((struct faulty_disk *)door)->unit_size, past = unit == 0 ? 0 : (position + size / 2) % unit;
 
-	if (rc != 0 && way_of(door) == FAULTY_PARTLY)
-		inner_of(door)->write(inner_of(door), handle, data, size / 2, position);
+	if (rc != 0 && way_of(door) == FAULTY_PARTLY && past <= size / 2)
+		inner_of(door)->write(inner_of(door), handle, data, size / 2 - past, position);
 	return rc != 0 ? rc : inner_of(door)->write(inner_of(door), handle, data, size, position);
 }
 
@@ -221,6 +223,11 @@ void faulty_disk_destroy(struct faulty_disk *disk)
 		return;
 	pthread_mutex_destroy(&disk->mutex);
 	free(disk);
+}
+
+void faulty_disk_write_in_units(struct faulty_disk *disk, size_t size)
+{
+	disk->unit_size = size;
 }
 
 struct log_disk *faulty_disk_door(struct faulty_disk *disk)

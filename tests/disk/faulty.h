@@ -42,6 +42,8 @@ struct faulty_disk;
 struct faulty_disk *faulty_disk_create(struct log_disk *inner);
 void faulty_disk_destroy(struct faulty_disk *disk);
 struct log_disk *faulty_disk_door(struct faulty_disk *disk);
+/* From now on a write that fails partly ends at a multiple of this size in its file, as in a real kernel. */
+void faulty_disk_write_in_units(struct faulty_disk *disk, size_t size);
 /* From now on the nth call (from 1) of these kinds answers error. nth 0 lets all work. Counting starts again. */
 void faulty_disk_fail(struct faulty_disk *disk, unsigned calls, unsigned nth, int error, enum faulty_way way);
 /* What to tell the inner disk when a sync of a file fails, say memory_disk_fail_sync. NULL, as at first: nothing, and a later

@@ -292,6 +292,7 @@ static void take(struct node *node, const struct log_frame *frame, uint64_t hash
 		take_records(sim, frame);
 	int rc = machine_apply(&check->machine, frame);
 	check->entries[check->last].members_entry = check->machine.members.entry;
+	check->entries[check->last].size = header->size;
 	check_logs_take(sim, frame);
 	check_settings_taken(sim);
 	check_clocks(sim, frame);
@@ -431,12 +432,7 @@ void check_opened(struct node *node)
 	log_tail(look_log(node->cluster), &tail);
 	node->opened_term_count = copy_terms(node, &node->opened_terms);
 	node->opened_entry = tail.entry;
-	if (tail.entry > 0 && tail.entry < node->overwritten && !look_probation(node->cluster))
-		world_break(&node->sim->world, "%s does not notice that it has forgotten entries", node->name);
-	node->overwritten = 0;
-	node->copied = node->copied || (node->lossy && look_probation(node->cluster));
-	if (look_probation(node->cluster) && !node->copied && !node->was_on_probation)
-		world_break(&node->sim->world, "%s starts on probation, and its data folder is no copy and has lost nothing", node->name);
+	check_memory_opened(node);
 	node->checked = node->logs_checked = node->base_checked = 0;
 	node->next_offset = 0;
 }

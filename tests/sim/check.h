@@ -87,6 +87,7 @@ struct check_entry {
 	uint64_t hash; /* of its frame */
 	uint64_t term;
 	uint64_t members_entry; /* the last change of members up to it */
+	uint32_t size;          /* of its frame */
 	uint64_t seen_us; /* when the checker saw it committed */
 	bool seen_late;   /* damage had hidden it for a while */
 };
@@ -299,6 +300,8 @@ bool check_whole(struct node *node);
 
 /* The member has forgotten no committed entry and no change of members, or is kept from acting on that. */
 void check_memory(struct node *node);
+/* A member starts on probation if its folder was overwritten with a copy, and never without a cause. */
+void check_memory_opened(struct node *node);
 
 /* ---- schedule_clock.c ---- */
 

@@ -306,8 +306,11 @@ bool check_reclaimed(const struct node *node)
 			return false;
 	}
 	log_base(kept, &base);
+	/* reference/storage.md: "space is freed in whole segments". Here an entry can be larger than a segment. */
+	const uint64_t segment = node->sim->segment_size;
+	const uint64_t first = base.entry < check->last ? check->entries[base.entry + 1].size : 0;
 	return log_archive_provisional(kept) == 0 &&
-	       check->stream_size - base.stream_size <= 2 * alive + 3 * (uint64_t)node->sim->segment_size;
+	       check->stream_size - base.stream_size <= 2 * alive + 2 * segment + (first > segment ? first : segment);
 }
 
 /* Moves a read's offset past the records that it gets. False when it gets none. With `tells` the log notes damage. */

@@ -43,6 +43,7 @@ static void new_disk(struct node *node, struct memory_disk *memory)
 	/* A store with a sector that is neither old nor new counts as damaged (log/segment/tear.h). */
 	memory_disk_keep_sectors_whole(memory, ".store");
 	node->faulty = faulty_disk_create(memory_disk_door(node->memory));
+	faulty_disk_write_in_units(node->faulty, MEMORY_SECTOR_SIZE);
 	node->door.disk = faulty_disk_door(node->faulty);
 	node->door.disk->space = node_space;
 	waits_watch(node);

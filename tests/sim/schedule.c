@@ -60,18 +60,23 @@ static void delay(struct sim *sim)
 	sim_count(sim, FAULT_DELAY);
 }
 
-static void trim(struct sim *sim)
+void schedule_trim(struct node *node, bool all)
 {
-	struct node *node = sim_any_up(sim);
-	if (node == NULL)
-		return;
+	struct sim *sim = node->sim;
 	sim_count(sim, FAULT_TRIM);
 	/* One record stays: what goes in the very step that commits it, no checker has seen. */
 	const uint32_t log = schedule_log(node);
 	const uint64_t next_offset = client_sees(node, log).next_offset, high = next_offset - (next_offset > 0);
-	uint64_t low = world_chance(&sim->world, 400) ? high : 0;
+	uint64_t low = all || world_chance(&sim->world, 400) ? high : 0;
 	uint64_t offset = world_between(&sim->world, low, high);
 	client_command(node, &(struct service_command){.kind = SERVICE_TRIM, .log = log, .offset = offset});
+}
+
+static void trim(struct sim *sim)
+{
+	struct node *node = sim_any_up(sim);
+	if (node != NULL)
+		schedule_trim(node, false);
 }
 
 static void fire_trim(void *arg, uint64_t token)

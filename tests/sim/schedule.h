@@ -54,6 +54,8 @@ void schedule_isolate(struct sim *sim, unsigned index, uint64_t us);
 void schedule_heal(struct sim *sim);
 /* Within that time the leader is cut off or dies, if this life has such faults. */
 void schedule_blow(struct sim *sim, uint64_t most_us);
+/* Trims one of the logs at this member: with `all`, up to its last record. */
+void schedule_trim(struct node *node, bool all);
 
 /* ---- schedule_alien.c ---- */
 

@@ -5,12 +5,16 @@
 #include "tests/sim/look.h"
 #include "tests/sim/sim.h"
 
-#define BLACKOUT_US (20 * (uint64_t)WORLD_MS) /* from the first member that loses power to the last */
-#define ALONE_APPENDS 3U                      /* at a leader that is cut off before a strike */
+#define BLACKOUT_US (60 * (uint64_t)WORLD_MS) /* from the first member that loses power to the last */
+#define LULL_US (20 * (uint64_t)WORLD_MS)     /* before that */
+#define TRIM_US (6 * (uint64_t)WORLD_MS)      /* between the last trims before a blackout */
+#define TRIMS 80U
+#define TRIM_APPENDS 1U
+#define ALONE_APPENDS 3U /* at a leader that is cut off before a strike */
 
 void aim_init(struct sim *sim)
 {
-	static const enum aim_kind kinds[] = {AIM_STRIKES, AIM_STRIKES, AIM_STRIKES, AIM_STRIKES,
+	static const enum aim_kind kinds[] = {AIM_STRIKES, AIM_STRIKES, AIM_STRIKES,  AIM_STRIKES,
 	                                      AIM_STRIKES, AIM_STRIKES, AIM_BLACKOUT, AIM_PAIR};
 	const struct sim_options *options = &sim->options;
 	if (options->aim == AIM_BY_SEED ? options->seed % 3 != 2 : options->aim == AIM_NEVER)
@@ -36,11 +40,18 @@ uint64_t aim_faults(struct sim *sim, uint64_t drawn)
 		return drawn & ~FAULT_BIT(FAULT_STRIKE);
 	if (sim->aim.kind == AIM_STRIKES)
 		return (drawn & (brief | FAULT_BIT(FAULT_JOIN))) | FAULT_BIT(FAULT_STRIKE) | FAULT_BIT(FAULT_TRANSFER);
+	/* Most blackouts should meet a cluster that has a leader. */
+	if (sim->aim.kind == AIM_BLACKOUT && world_chance(&sim->world, 700))
+		drawn &= FAULT_BIT(FAULT_DUPLICATE) | FAULT_BIT(FAULT_DRIFT);
 	return (drawn & brief) | FAULT_BIT(FAULT_AWAY) | (sim->aim.large ? FAULT_BIT(FAULT_TRIM) : 0);
 }
 
 uint32_t aim_record_size_max(struct sim *sim)
 {
+	if (sim->aim.blacks_out)
+		return 4 * MEMORY_SECTOR_SIZE;
+	if (sim->aim.large && sim->aim.kind == AIM_BLACKOUT)
+		return MIN(CHECK_RECORD_SIZE_MAX, sim->segment_size / 3);
 	return world_chance(&sim->world, sim->aim.large ? 800 : 50) ? CHECK_RECORD_SIZE_MAX : 300;
 }
 
@@ -107,12 +118,51 @@ static void plan_strike(struct node *node, enum aim_target target, uint64_t most
 		world_after(world, world_between(world, alone_us, us), fire_append, node, 0);
 }
 
+/* Each member will lose power at one of its disk's next calls, most often just before a sync, and the leader last. */
+static void fire_blackout(void *arg, uint64_t token)
+{
+	struct sim *sim = arg;
+	world_trace(&sim->world, "the blackout begins");
+	for (struct node *node = sim->nodes; node < sim->nodes + sim->node_count; node++) {
+		if (!node_up(node) || node->troubled)
+			continue;
+		node_arm(node, (unsigned)world_between(&sim->world, 1, 4), true);
+		if (world_chance(&sim->world, 800))
+			faulty_disk_fail(node->faulty, FAULTY_SYNC, 1 + look_leads(node->cluster), -EIO, FAULTY_ONWARD);
+		for (unsigned i = 0; i < ALONE_APPENDS; i++)
+			world_after(&sim->world, world_between(&sim->world, 0, BLACKOUT_US / 2), fire_append, node, 0);
+	}
+}
+
+/* Stops the trims, so that the members' next syncs are those of appends. */
+static void fire_lull(void *arg, uint64_t token)
+{
+	struct sim *sim = arg;
+	if (!sim->aim.blacks_out)
+		world_after(&sim->world, LULL_US, fire_blackout, sim, 0);
+	sim->aim.blacks_out = true;
+}
+
+/* The blackout comes a little early if a member has just begun to write in a reused store. */
+static void look_for_reuse(struct node *node)
+{
+	struct sim *sim = node->sim;
+	bool torn, reused;
+	if (!sim->aim.large || sim->aim.blacks_out || sim->world.now_us + TRIMS * TRIM_US < sim->schedule.end_us)
+		return;
+	strike_survey(node, &torn, &reused);
+	if (reused)
+		fire_lull(sim, 0);
+}
+
 void aim_look(struct node *node)
 {
 	struct sim *sim = node->sim;
 	struct world *world = &sim->world;
 	struct aim_seen *seen = &sim->aim.seen[node->index];
 	const struct log *log = look_log(node->cluster);
+	if (sim->aim.kind == AIM_BLACKOUT)
+		look_for_reuse(node);
 	if (sim->aim.kind != AIM_STRIKES || log_durable(log) == seen->durable)
 		return;
 	const struct aim_seen was = *seen;
@@ -133,23 +183,28 @@ void aim_look(struct node *node)
 
 /* ---- The end of the trouble ---- */
 
-/* Each member will lose power at one of its disk's next calls. */
-static void fire_blackout(void *arg, uint64_t token)
+/* Trims all but the last record, again and again, so that there is a store to reuse. */
+static void fire_trim(void *arg, uint64_t token)
 {
 	struct sim *sim = arg;
-	world_trace(&sim->world, "the blackout begins");
-	for (struct node *node = sim->nodes; node < sim->nodes + sim->node_count; node++) {
-		if (node_up(node) && !node->troubled)
-			node_arm(node, (unsigned)world_between(&sim->world, 3, 4), true);
-		for (unsigned i = 0; i < ALONE_APPENDS; i++)
-			world_after(&sim->world, world_between(&sim->world, 0, BLACKOUT_US / 2), fire_append, node, 0);
-	}
+	struct node *node = sim_any_up(sim);
+	if (!schedule_happens(sim, FAULT_TRIM) || sim->aim.blacks_out)
+		return;
+	world_after(&sim->world, TRIM_US, fire_trim, sim, 0);
+	if (node == NULL)
+		return;
+	schedule_trim(node, true);
+	/* A store is reused only if it is deleted just after a new segment has begun. */
+	for (unsigned i = 0; i < TRIM_APPENDS; i++)
+		fire_append(node, 0);
 }
 
 void aim_start(struct sim *sim)
 {
+	if (sim->aim.kind == AIM_BLACKOUT && sim->aim.large)
+		world_after(&sim->world, sim->schedule.end_us - TRIMS * TRIM_US, fire_trim, sim, 0);
 	if (sim->aim.kind == AIM_BLACKOUT)
-		world_after(&sim->world, sim->schedule.end_us - BLACKOUT_US, fire_blackout, sim, 0);
+		world_after(&sim->world, sim->schedule.end_us - BLACKOUT_US - LULL_US, fire_lull, sim, 0);
 }
 
 static void count_blackout(struct sim *sim)

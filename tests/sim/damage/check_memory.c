@@ -8,6 +8,7 @@
 #include <inttypes.h>
 #include <sys/param.h>
 
+#include "log/scrub.h"
 #include "tests/sim/look.h"
 #include "tests/sim/sim.h"
 
@@ -16,13 +17,11 @@ static void check_entries_kept(struct node *node)
 	struct sim *sim = node->sim;
 	const struct log *log = look_log(node->cluster);
 	const uint64_t last = MIN(log_durable(log), sim->check.last);
-	struct log_tail tail;
-	log_tail(log, &tail);
-	if (tail.entry < node->kept && !look_probation(node->cluster))
+	if (log_durable(log) < node->kept && !look_probation(node->cluster) && !look_installs(node->cluster))
 		world_break(&sim->world,
 		            "%s had the committed entry %" PRIu64 " on its disk, now ends at %" PRIu64
 		            ", and is not on probation",
-		            node->name, node->kept, tail.entry);
+		            node->name, node->kept, log_durable(log));
 	if (last > node->kept && look_log_noted(node->cluster) && !look_installs(node->cluster) &&
 	    log_term(log, last) == sim->check.entries[last].term)
 		node->kept = last;
@@ -31,7 +30,8 @@ static void check_entries_kept(struct node *node)
 static void check_members_known(struct node *node)
 {
 	struct sim *sim = node->sim;
-	const uint64_t in_raft = look_raft_members(node->cluster), in_state = look_machine(node->cluster)->members.entry;
+	const uint64_t in_raft = look_raft_members(node->cluster),
+		       in_state = look_machine(node->cluster)->members.entry;
 	const uint64_t last = MIN(node->kept, log_durable(look_log(node->cluster)));
 	const uint64_t committed = last == 0 ? 0 : sim->check.entries[last].members_entry;
 	if (in_raft < committed && (look_leads(node->cluster) || look_stands(node->cluster)))
@@ -47,4 +47,17 @@ void check_memory(struct node *node)
 {
 	check_entries_kept(node);
 	check_members_known(node);
+}
+
+void check_memory_opened(struct node *node)
+{
+	if (node->opened_entry > 0 && node->opened_entry < node->overwritten && !look_probation(node->cluster))
+		world_break(&node->sim->world, "%s does not notice that it has forgotten entries", node->name);
+	node->overwritten = 0;
+	/* guarantees.md: "A power cut causes no probation, unless the disk has also damaged data". */
+	const bool proves = node->rotted && log_last_write(look_log(node->cluster)).damaged;
+	node->copied = node->copied || ((node->lossy || proves) && look_probation(node->cluster));
+	if (look_probation(node->cluster) && !node->copied && !node->was_on_probation)
+		world_break(&node->sim->world,
+		            "%s starts on probation, and its data folder is no copy and has lost nothing", node->name);
 }

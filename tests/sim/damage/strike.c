@@ -76,20 +76,25 @@ static bool survey(struct store *store, struct node *node)
 	return store->count > 0 && tail.entry == node->durable;
 }
 
+/* Whether the mark tells of a write after the frames that the member knew to be durable, and that write is not whole. */
+static bool has_torn_write(const struct store *store)
+{
+	struct frame_header header;
+	for (size_t at = store->positions[store->count], i = store->node->durable; i < store->mark.intent.entry; i++) {
+		if (at + FRAME_HEADER_SIZE > store->size || frame_decode_header(store->bytes + at, &header) != 0 ||
+		    header.shown.entry != i + 1 || at + header.shown.size > store->size ||
+		    frame_check_body(store->bytes + at, &header) != 0)
+			return true;
+		at += header.shown.size;
+	}
+	return false;
+}
+
 void strike_survey(struct node *node, bool *torn, bool *reused)
 {
 	static struct store store;
-	struct frame_header header;
-	*torn = *reused = false;
-	if (!survey(&store, node))
-		return;
-	const size_t at = store.positions[store.count], last = store.size - MEMORY_SECTOR_SIZE;
-	*torn = at + FRAME_HEADER_SIZE <= store.size && frame_decode_header(store.bytes + at, &header) == 0 &&
-	        header.shown.entry == node->durable + 1 && at + header.shown.size <= store.size &&
-	        frame_check_body(store.bytes + at, &header) != 0;
-	for (size_t ahead = at + (*torn ? header.shown.size : 0); store.reused && ahead < last; ahead += FRAME_ALIGN)
-		*reused = *reused || (frame_decode_header(store.bytes + ahead, &header) == 0 &&
-		                      header.shown.entry < node->first_entry);
+	*torn = survey(&store, node) && has_torn_write(&store);
+	*reused = store.bytes != NULL && !store.mark.history.blank;
 }
 
 /* ---- Choosing ---- */
@@ -190,8 +195,8 @@ static bool harm_store(const struct store *store, enum harm harm, size_t at, siz
 		world_trace(&node->sim->world, "%s: %s in %s, %zu bytes at %zu; the mark is at %zu, the end at %zu",
 		            node->name, harm_names[harm], store->path, size, at, (size_t)store->mark.position,
 		            store->positions[store->count]);
-		node->sim->counts.events[SIM_PAST_MARK] +=
-			differ(store, bytes, store->mark.position, store->positions[store->count]);
+		node->sim->counts.events[SIM_PAST_MARK] += differ(store, bytes, store->mark.position,
+		                                                  store->positions[store->count]);
 		node->sim->counts.events[SIM_LOST_WRITE] += harm == LOST_WRITE;
 		node->sim->counts.events[SIM_MISDIRECTED] += harm == MISDIRECTED;
 		memory_disk_poke(node->memory, store->path, at, bytes + at, size);
@@ -270,7 +275,8 @@ static bool strike_metadata(const struct store *store)
 bool strike_disk(struct node *node, enum aim_target target)
 {
 	static struct store store;
-	if (!survey(&store, node) || !(target == AIM_METADATA ? strike_metadata(&store) : strike_frames(&store, target)))
+	if (!survey(&store, node) ||
+	    !(target == AIM_METADATA ? strike_metadata(&store) : strike_frames(&store, target)))
 		return false;
 	note_damage(node);
 	node->lossy = true;
@@ -283,7 +289,7 @@ bool strike_record(struct node *node, uint64_t *entry)
 	for (size_t i = survey(&store, node) ? store.count : 0; i-- > 0;) {
 		const struct frame_header *header = &store.frames[i];
 		if (header->shown.entry > *entry || header->shown.type != LOG_RECORDS || header->data_size == 0 ||
-		    store.positions[i] >= store.mark.position)
+		    store.positions[i] >= store.mark.position || (i + 1 == store.count && has_torn_write(&store)))
 			continue;
 		*entry = header->shown.entry;
 		note_damage(node);

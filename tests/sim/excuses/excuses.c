@@ -90,11 +90,13 @@ static void look_at_room(struct node *node)
 		world_break(&node->sim->world, "%s lacks room long after its disk has got some", node->name);
 }
 
-/* Whether the followers' reports make the leader refuse records, and one of them has cause. */
+/* Whether the followers' reports make the leader refuse records, and one of them has cause. A change of members may
+ * have ended that in the same step. operate/disks.md: appends work "while a majority of the voters has room". */
 static bool followers_are_full(const struct node *node)
 {
 	const struct sim *sim = node->sim;
-	if (!look_followers_full(node->cluster))
+	if (!look_followers_full(node->cluster) &&
+	    look_machine(node->cluster)->members.entry <= sim->excuses.nodes[node->index].entry)
 		return false;
 	for (const struct node *other = sim->nodes; other < sim->nodes + sim->node_count; other++)
 		if (other != node && excuses_cramped(other))

@@ -109,7 +109,8 @@ void early_check_member(struct node *node)
 	if (leads || witness->led)
 		witness->justified = MAX(witness->justified, commit);
 	/* A leader changes the members only after the last change is committed, so a later one is its word, too. */
-	if (commit > MAX(witness->justified, look_machine(node->cluster)->before.entry))
+	witness->justified = MAX(witness->justified, look_machine(node->cluster)->before.entry);
+	if (commit > witness->justified)
 		world_break(&node->sim->world,
 		            "%s commits entry %" PRIu64
 		            " without a leader's word, or an early result and its own answer",
