@@ -1,7 +1,7 @@
 # shellcheck shell=bash
 # Adds up the last lines, "N passed, N failed", of several test commands. For .ci/run and dev/soak.
 passed=0 failed=0 incomplete=''
-# shellcheck disable=SC2034 # their CLOG_SEED: what a new seed finds is no fault of the change
+# shellcheck disable=SC2034 # the gate's CLOG_SEED: what a new seed finds is no fault of the change
 usual_seed=20261218
 output=$(mktemp)
 # The outermost command repeats the end of each failure's log at its own end, since that may be all that CI keeps.

@@ -31,6 +31,14 @@ class Resuming(Scripts):
             self.assertEqual(self.soak(f"CLOG_SEED={seed}"), (0, {step}))
             self.assertTrue(self.said.endswith(f"\n{2 * len(steps) + 2} passed, 0 failed\n"), self.said)
 
+    def test_each_commit_has_seeds_of_its_own(self):
+        def lives():
+            return self.soak("-u", "CLOG_SEED", what="sim")[1]
+        first = lives()
+        self.assertEqual((len(first), lives()), (3, first))
+        self.run_there("git", "-c", "user.name=a", "-c", "user.email=a@b", "commit", "--allow-empty", "-m", "next")
+        self.assertEqual(lives() & first, set())
+
     def test_it_goes_on_where_it_was_interrupted(self):
         status, first = self.soak("AT=" + GUEST, "THEN=kill -INT 0")
         self.assertEqual((status, LATER in first), (130, False))
