@@ -87,11 +87,6 @@ void guesses_spare(const struct cluster *cluster, struct message *message)
 
 /* ---- Members ---- */
 
-uint64_t guesses_cluster(const struct cluster *cluster)
-{
-	return cluster->machine_broken && cluster->role != CORE_LEADER ? 0 : cluster->machine.cluster;
-}
-
 bool guesses_allow_cluster(const struct cluster *cluster, uint64_t id)
 {
 	return cluster->machine_broken && (cluster->guesses.founder || origin_follows(id, cluster->machine.cluster));

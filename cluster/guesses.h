@@ -70,8 +70,6 @@ int guesses_load_terms(struct cluster *cluster);
 void guesses_drop(struct cluster *cluster, uint64_t entry);
 /* Turns a leader's append or snapshot into a heartbeat, if it would replace guessed entries that are the leader's own. */
 void guesses_spare(const struct cluster *cluster, struct message *message);
-/* The cluster's id for other members; 0 if that may be wrong. */
-uint64_t guesses_cluster(const struct cluster *cluster);
 /* Whether damage may explain that a member of the configuration has this other id. */
 bool guesses_allow_cluster(const struct cluster *cluster, uint64_t id);
 /* Brings Raft's members and terms up to date. Call it first in every turn. */

@@ -281,7 +281,8 @@ static void say_self(void *arg, struct wire_hello *hello)
 {
 	const struct cluster_loop *loop = arg;
 	const struct cluster *cluster = loop->host.cluster;
-	hello->cluster = guesses_cluster(cluster);
+	/* Damage may make the id a guess (guesses.h, 16). */
+	hello->cluster = cluster->machine_broken && cluster->role != CORE_LEADER ? 0 : cluster->machine.cluster;
 	hello->member = cluster->identity.id;
 	hello->needed_level = cluster->machine.logs.level;
 	hello->copy = probation_on(cluster);

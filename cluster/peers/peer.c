@@ -144,7 +144,7 @@ void peer_send_now(struct cluster *cluster, uint64_t id, const char *address, st
 	if (cluster->members.twin.shut_out || (message->type != MESSAGE_ALIVE && !writer_vote_saved(cluster)))
 		return;
 	message->from = cluster->identity.id;
-	message->cluster = cluster->guesses.founder ? guesses_cluster(cluster) : cluster->machine.cluster;
+	message->cluster = cluster->guesses.founder && cluster->role != CORE_LEADER ? 0 : cluster->machine.cluster;
 	message->level = CATALOG_LEVEL_MAX;
 	message->start = cluster->start;
 	message->number = ++cluster->peers.sent_number;

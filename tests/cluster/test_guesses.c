@@ -34,15 +34,6 @@ static void flip(size_t at, uint64_t entry, long distance)
 	assert_true(harm_flip(at, STORE, place_of(at, entry) + distance));
 }
 
-/* The file ends before this entry. */
-static void shorten_store(size_t at, uint64_t entry)
-{
-	const size_t size = (size_t)place_of(at, entry);
-	void *bytes = memcpy(test_malloc(size), memory_disk_bytes(disk_of(at), STORE, &(size_t){0}), size);
-	memory_disk_put(disk_of(at), STORE, bytes, size);
-	test_free(bytes);
-}
-
 static void flip_text(size_t at, const char *text)
 {
 	size_t size;
@@ -120,6 +111,22 @@ static void the_only_voter_drops_it_and_leads_at_once(void **state)
 	assert_true(cluster_leads(harm_cluster(0)) && write.damaged && !log_end_unsure(harm_cluster(0)->log));
 	assert_int_equal(write.first_offset, 1);
 	assert_int_equal(write.next_offset, 2);
+}
+
+static void the_mark_catches_up_while_an_append_waits(void **state)
+{
+	static const unsigned char zeros[FRAME_HEADER_SIZE];
+	struct sent sent = {0};
+	several_found_warm(&several, 3);
+	several_append(&several, 0, "precious");
+	const uint64_t entry = last_entry(1);
+	several_kill(&several, 0);
+	member_send_text(several_member(&several, 1), &sent, "waits for a leader");
+	several_pass(&several, 2 * CLUSTER_IDLE_MS);
+	several_kill(&several, 1);
+	memory_disk_poke(disk_of(1), STORE, (size_t)place_of(1, entry), zeros, FRAME_HEADER_SIZE);
+	several_open(&several, 1);
+	assert_true(last_entry(1) == entry && log_is_damaged(harm_cluster(1)->log, entry));
 }
 
 static void two_members_repair_their_last_records_for_each_other(void **state)
@@ -314,9 +321,9 @@ static void a_founder_whose_members_are_hidden_does_not_lead_alone(void **state)
 	expect_all_whole(offset, "at the majority");
 }
 
-static bool has_two_voters(struct several *all, void *arg)
+static bool has_voters(size_t count)
 {
-	return machine_voters(&harm_cluster(0)->machine.members) == 2 && core_settled(harm_cluster(0)->core);
+	return machine_voters(&harm_cluster(0)->machine.members) == count && core_settled(harm_cluster(0)->core);
 }
 
 /* Even damage that looks like a tear. */
@@ -325,7 +332,7 @@ static void nor_one_that_has_lost_the_promotion_of_the_second_voter(void **state
 	static const unsigned char zeros[MEMORY_PAGE_SIZE];
 	several_found_warm(&several, 1);
 	several_open_at(&several, 1, 0);
-	for (int ms = 0; ms < SEVERAL_LONG_MS && !has_two_voters(&several, NULL); ms++)
+	for (int ms = 0; ms < SEVERAL_LONG_MS && !has_voters(2); ms++)
 		several_pass(&several, 1);
 	const uint64_t entry = harm_cluster(0)->machine.members.entry;
 	assert_int_equal(entry, last_entry(0));
@@ -350,19 +357,20 @@ static void nor_do_two_voters_that_have_lost_the_promotion_of_the_third(void **s
 	several_found_warm(&several, 2);
 	several.filter = lose_appends_for_1;
 	several_open_at(&several, 2, 0);
-	several_await_role(&several, 0, 2, SERVICE_VOTER);
-	const uint64_t entry = harm_cluster(0)->machine.members.entry;
-	const uint64_t offset = several_append(&several, 0, "precious");
+	for (int ms = 0; ms < SEVERAL_LONG_MS && !has_voters(3); ms++)
+		several_pass(&several, 1);
+	const uint64_t entry = harm_cluster(0)->machine.members.entry, term = harm_cluster(0)->term;
 	for (size_t at = 0; at < 3; at++)
 		several_kill(&several, at);
 	several.filter = NULL;
-	shorten_store(0, entry);
+	flip(0, entry, BODY + ITEM_HEADER_SIZE);
 	several_open(&several, 0);
 	several_open(&several, 1);
 	expect_no_leader(0, 1);
 	expect_health(0, "probation", "start the other members");
 	several_open(&several, 2);
-	expect_all_whole(offset, "precious");
+	expect_all_whole(several_append(&several, several_lead(&several), "next"), "next");
+	assert_int_equal(log_term(harm_cluster(1)->log, entry), term);
 }
 
 static void a_standby_with_a_longer_log_does_not_keep_two_voters_from_electing(void **state)
@@ -457,6 +465,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		several_test(a_damaged_last_write_helps_to_elect_nobody_who_lacks_it),
 		several_test(the_only_voter_drops_it_and_leads_at_once),
+		several_test(the_mark_catches_up_while_an_append_waits),
 		several_test(two_members_repair_their_last_records_for_each_other),
 		several_test(a_member_that_lacks_an_applied_entry_confirms_no_end),
 		several_test(a_member_that_cuts_guessed_terms_helps_to_elect_nobody_who_lacks_them),
