@@ -81,7 +81,9 @@ static int leads_to_goal(struct walk *walk, uint64_t position, const struct log_
 			return rc == -ENODATA ? 0 : rc;
 		store_scan_step(&scan, &header);
 	}
-	*leads = tail_same(&scan.tail, &walk->recovery->goal);
+	/* A misplaced write may have put a copy of the last frames here. */
+	*leads = tail_same(&scan.tail, &walk->recovery->goal) &&
+	         (walk->recovery->goal_position == 0 || walk->recovery->goal_position == scan.position);
 	return 0;
 }
 
