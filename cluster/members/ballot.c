@@ -30,12 +30,22 @@ static bool needs_standbys(const struct cluster *cluster, bool pre)
 	return !pre && machine_voters(&cluster->machine.members) == 2 && !MUTANT(STANDBY_NOT_ASKED);
 }
 
-void ballot_ask_standbys(struct cluster *cluster, const struct message *request)
+/* Whether the previous configuration may return, so that its voters are needed too. */
+static bool needs_earlier_voters(const struct cluster *cluster)
 {
-	const struct machine_members *members = &cluster->machine.members;
-	for (size_t i = 0; needs_standbys(cluster, request->vote.pre) && i < members->count; i++)
-		if (members->members[i].role == SERVICE_STANDBY)
-			peer_send(cluster, members->members[i].id, request);
+	return cluster->machine.members.entry > cluster->commit;
+}
+
+void ballot_ask_others(struct cluster *cluster, const struct message *request)
+{
+	const struct machine *machine = &cluster->machine;
+	for (size_t i = 0; i < machine->members.count; i++) {
+		const struct service_member *member = &machine->members.members[i];
+		if (member->role != SERVICE_VOTER &&
+		    ((member->role == SERVICE_STANDBY && needs_standbys(cluster, request->vote.pre)) ||
+		     (needs_earlier_voters(cluster) && machine_is_voter(&machine->before, member->id))))
+			peer_send(cluster, member->id, request);
+	}
 }
 
 /* Whether a standby confirms that it is one. Its log may be longer, but then has nothing committed that the voters lack. */
@@ -49,9 +59,8 @@ static bool abstains(const struct cluster *cluster, const struct message *vote)
 static bool is_complete(const struct cluster *cluster)
 {
 	const struct machine *machine = &cluster->machine;
-	bool committed = machine->members.entry <= cluster->commit;
 	return all_have_voted(cluster, &machine->members, SERVICE_VOTER) &&
-	       (committed || all_have_voted(cluster, &machine->before, SERVICE_VOTER)) &&
+	       (!needs_earlier_voters(cluster) || all_have_voted(cluster, &machine->before, SERVICE_VOTER)) &&
 	       (!needs_standbys(cluster, cluster->members.ballot.pre) ||
 	        all_have_voted(cluster, &machine->members, SERVICE_STANDBY));
 }

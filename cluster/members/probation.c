@@ -22,7 +22,7 @@ static void tell(const struct cluster *cluster, const char *reason)
 static int begin_at_start(struct cluster *cluster, const char *reason, struct clog_error *err)
 {
 	const struct vote *vote = &cluster->vote;
-	if (!vote->has_log || MUTANT(NO_PROBATION))
+	if (MUTANT(NO_PROBATION))
 		return 0;
 	tell(cluster, reason);
 	cluster_set_probation(cluster, true, vote->cell.generation + PROBATION_STARTS);
@@ -55,7 +55,8 @@ int probation_open(struct cluster *cluster, bool copied, struct clog_error *err)
 	                     : cluster->vote.rebuilt
 	                             ? "cannot read the file 'vote', which stores this member's Raft term and vote"
 	                             : NULL;
-	const int rc = reason == NULL ? 0 : begin_at_start(cluster, reason, err);
+	/* A copy may be older than the member's first entry. */
+	const int rc = reason == NULL || (!cluster->vote.has_log && !copied) ? 0 : begin_at_start(cluster, reason, err);
 	/* If log_accept_end fails, the next start detects the same condition again. */
 	if (rc == 0 && (!sure || accepts || mixed))
 		log_accept_end(cluster->log);

@@ -75,8 +75,8 @@ void probation_look(struct cluster *cluster);
 
 /* ---- ballot.c ---- */
 
-/* Call it with each request that Raft sends to a voter. Sends it to the standbys too, if their answers are needed. */
-void ballot_ask_standbys(struct cluster *cluster, const struct message *request);
+/* Call it with each request that Raft sends to a voter. Sends it to the other members whose answers are needed. */
+void ballot_ask_others(struct cluster *cluster, const struct message *request);
 /* Passes a received vote to Raft. Conditional votes are held back until every voter has voted for this member. */
 void ballot_take(struct cluster *cluster, const struct message *vote);
 /* As leader: the number of the member's run in which it voted for this leader, if all voters did; otherwise 0. */

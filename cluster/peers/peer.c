@@ -372,7 +372,7 @@ void peer_send_core(void *arg, uint64_t id, const struct message *message)
 	}
 	peer_send(cluster, id, &full);
 	if (full.type == MESSAGE_VOTE)
-		ballot_ask_standbys(cluster, &full);
+		ballot_ask_others(cluster, &full);
 }
 
 void cluster_writable(struct cluster *cluster, uint64_t member)

@@ -129,6 +129,34 @@ static void the_mark_catches_up_while_an_append_waits(void **state)
 	assert_true(last_entry(1) == entry && log_is_damaged(harm_cluster(1)->log, entry));
 }
 
+static void a_misplaced_copy_of_the_last_frames_is_damage(void **state)
+{
+	unsigned char bytes[MEMORY_PAGE_SIZE / 2];
+	several_found_warm(&several, 3);
+	while (place_of(1, last_entry(1)) < 2 * MEMORY_PAGE_SIZE)
+		several_fill(&several, 0, 1, 10);
+	const uint64_t offset = several_append(&several, 0, "precious");
+	several_pass(&several, 2 * CLUSTER_IDLE_MS);
+	several_kill(&several, 1);
+	memcpy(bytes, memory_disk_bytes(disk_of(1), STORE, &(size_t){0}) + STORE_FRAMES + MEMORY_PAGE_SIZE, sizeof bytes);
+	memory_disk_poke(disk_of(1), STORE, STORE_FRAMES + sizeof bytes, bytes, sizeof bytes);
+	several_open(&several, 1);
+	expect_all_whole(offset, "precious");
+}
+
+static void a_copy_from_before_the_first_entry_is_on_probation(void **state)
+{
+	several_found_warm(&several, 2);
+	several_open_at(&several, 2, 0);
+	struct memory_disk *copy = several_copy(&several, 2);
+	several_await_role(&several, 0, 2, SERVICE_VOTER);
+	const uint64_t offset = several_append(&several, 0, "precious");
+	several_restore(&several, 2, copy, false);
+	several_open_at(&several, 2, 0);
+	assert_true(probation_on(harm_cluster(2)) && last_entry(2) == 0);
+	expect_all_whole(offset, "precious");
+}
+
 static void two_members_repair_their_last_records_for_each_other(void **state)
 {
 	several_found_warm(&several, 3);
@@ -390,6 +418,25 @@ static void a_standby_with_a_longer_log_does_not_keep_two_voters_from_electing(v
 	expect_all_whole(several_append(&several, several_lead(&several), "next"), "next");
 }
 
+/* After a restart nobody knows that the demotion is committed, so the demoted member's vote is needed. */
+static void a_member_that_was_just_demoted_is_asked_for_its_vote(void **state)
+{
+	several_found_warm(&several, 3);
+	several_kill(&several, 2);
+	struct told told = {.command = {.kind = SERVICE_SET_ROLE, .member = several.nodes[2].id, .role = SERVICE_STANDBY}};
+	several_tell(&several, 0, &told);
+	several_settle(&several);
+	const uint64_t entry = harm_cluster(1)->machine.members.entry;
+	assert_true(has_voters(2) && entry == last_entry(1));
+	several_kill(&several, 1);
+	several_kill(&several, 0);
+	flip(1, entry, BODY + ITEM_HEADER_SIZE);
+	for (size_t at = 0; at < 3; at++)
+		several_open(&several, at);
+	assert_true(probation_on(harm_cluster(1)));
+	expect_all_whole(several_append(&several, several_lead(&several), "next"), "next");
+}
+
 static void a_cluster_that_has_shrunk_to_one_starts_despite_damage(void **state)
 {
 	several_found_warm(&several, 2);
@@ -466,6 +513,8 @@ int main(void)
 		several_test(a_damaged_last_write_helps_to_elect_nobody_who_lacks_it),
 		several_test(the_only_voter_drops_it_and_leads_at_once),
 		several_test(the_mark_catches_up_while_an_append_waits),
+		several_test(a_misplaced_copy_of_the_last_frames_is_damage),
+		several_test(a_copy_from_before_the_first_entry_is_on_probation),
 		several_test(two_members_repair_their_last_records_for_each_other),
 		several_test(a_member_that_lacks_an_applied_entry_confirms_no_end),
 		several_test(a_member_that_cuts_guessed_terms_helps_to_elect_nobody_who_lacks_them),
@@ -476,6 +525,7 @@ int main(void)
 		several_test(nor_one_that_has_lost_the_promotion_of_the_second_voter),
 		several_test(nor_do_two_voters_that_have_lost_the_promotion_of_the_third),
 		several_test(a_standby_with_a_longer_log_does_not_keep_two_voters_from_electing),
+		several_test(a_member_that_was_just_demoted_is_asked_for_its_vote),
 		several_test(a_cluster_that_has_shrunk_to_one_starts_despite_damage),
 		several_test(raft_gets_the_members_that_a_repair_and_a_cut_bring_back),
 		several_test(a_member_that_must_guess_the_clusters_id_is_repaired),
