@@ -208,7 +208,8 @@ void cluster_timeout(struct cluster *cluster)
 	}
 	if (cluster->due.idle_at != 0 && now_ms >= cluster->due.idle_at) {
 		cluster->due.idle_at = 0;
-		/* Also while appends wait for other members: until then, damage to the last write may pass for a tear. */
+		/* Also while appends wait for other members: until then, damage to the last write may pass for a
+		 * tear. */
 		start_jobs(cluster, true);
 	}
 	timers_tick(cluster, now_ms);

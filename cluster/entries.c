@@ -76,7 +76,8 @@ static void add_step(struct cluster *cluster, const struct log_tail *after, cons
 struct step *entries_step(const struct cluster *cluster, uint64_t entry)
 {
 	const struct steps *steps = &cluster->steps;
-	const bool pending = entry > cluster->applied.entry && entry - cluster->applied.entry <= steps->end - steps->first;
+	const bool pending = entry > cluster->applied.entry &&
+	                     entry - cluster->applied.entry <= steps->end - steps->first;
 	return pending ? &steps->all[steps->first + (entry - cluster->applied.entry - 1)] : NULL;
 }
 
@@ -336,8 +337,8 @@ static bool hide_trimmed(struct cluster *cluster, const struct step *step)
 	return rc != VERDICT_WAIT;
 }
 
-/* Applying the step would count the records of all logs as the default log's, or the last step would leave the log's end
- * unknown. So the member stays behind while it can expect a repair. */
+/* Applying the step would count the records of all logs as the default log's, or the last step would leave the log's
+ * end unknown. So the member stays behind while it can expect a repair. */
 static bool awaits_repair(const struct cluster *cluster, const struct step *step, uint64_t last)
 {
 	const uint64_t entry = step->after.entry;

@@ -9,37 +9,40 @@
  *     looks exactly like a tear is the one case without a guard. The event log_end_dropped reports both.
  *  2. The last stores are missing or cut short, or the page of the log's end or of its mark is unreadable: probation
  *     (log/segment/end.h). The same if the checkpoint, or the leader, knows of later entries.
- *  3. Entries below the mark are damaged. They keep their places, and are overwritten only with frames that are committed,
- *     or that fit the chain of checksums on both sides. The member does not stand meanwhile (peers/mend.h).
+ *  3. Entries below the mark are damaged. They keep their places, and are overwritten only with frames that are
+ *     committed, or that fit the chain of checksums on both sides. The member does not stand meanwhile (peers/mend.h).
  *  4. The disk has lost the writes that replaced a cut entry. A truncation wipes what it cuts, and the mark names the
  *     first such frame, so that it counts as damage if it returns (struct store_history).
- *  5. The whole folder is an old copy: probation (data/birth.h). If old and new files are mixed, the member does not start.
+ *  5. The whole folder is an old copy: probation (data/birth.h). If old and new files are mixed, the member does not
+ *     start.
  *
  * Ends of logs
  *  6. Damage hides which logs a committed entry had records of, or how many. The member waits for the repair before it
  *     applies that entry, and if none comes, confirms no read as fresh (served_knows_ends).
  *
  * Terms of entries
- *  7. Damage hides headers. The log gives those entries the term before them, which is right only if the next known entry
- *     has it too. Otherwise Raft gets GUESSES_TERM for them, which matches no leader's entry. So the member confirms them
- *     only by a later entry that it can read.
+ *  7. Damage hides headers. The log gives those entries the term before them, which is right only if the next known
+ *     entry has it too. Otherwise Raft gets GUESSES_TERM for them, which matches no leader's entry. So the member
+ *     confirms them only by a later entry that it can read.
  *  8. A leader replaces such entries, by an append or a snapshot. They may have been acknowledged, so the member is on
- *     probation until it has an entry of that leader's term. If it has one already, its entries are the leader's, and stay.
+ *     probation until it has an entry of that leader's term. If it has one already, its entries are the leader's, and
+ *     stay.
  *  9. Such entries are committed. No message may contradict them (peers/validate.c), so they stay until their repair.
  *
  * The term and the vote
- * 10. `vote` is unreadable: probation. One slot is damaged: the other has the same value, before anybody is told it. Both
- *     are: the member does not start.
+ * 10. `vote` is unreadable: probation. One slot is damaged: the other has the same value, before anybody is told it.
+ *     Both are: the member does not start.
  * 11. The disk has lost writes to `vote`. Its second page has the value too (struct log_cell). If the whole file is
  *     older, the log's terms, `stamps` or another member may show that.
  *
  * Members
- * 12. Damage hides a change of members. The state machine is then incomplete, and the member does not stand (mend_wanted).
- * 13. What is left says that it is the only voter, which needs no election. So `vote` notes that others vote too, before
- *     this member counts that entry as stored. With that note it neither leads nor answers alone (cluster_lacks_members).
- *     Older versions drop the note, so it is made again at each start.
- * 14. A lost end had changes of members. An election on probation needs every voter of the older configuration, and one of
- *     them has the next. If there was no other voter, 13 applies. If there was just one, this member and a promoted
+ * 12. Damage hides a change of members. The state machine is then incomplete, and the member does not stand
+ *     (mend_wanted).
+ * 13. What is left says that it is the only voter, which needs no election. So `vote` notes that others vote too,
+ *     before this member counts that entry as stored. With that note it neither leads nor answers alone
+ *     (cluster_lacks_members). Older versions drop the note, so it is made again at each start.
+ * 14. A lost end had changes of members. An election on probation needs every voter of the older configuration, and one
+ *     of them has the next. If there was no other voter, 13 applies. If there was just one, this member and a promoted
  *     standby are a majority without it, so the standbys must answer too (members/ballot.c).
  * 15. The state machine is rebuilt, after a repair or a truncation, and has other members than Raft. Every rebuild is
  *     entries_load_machine, after which guesses_look tells Raft, before the member handles anything else.
@@ -68,7 +71,8 @@ struct guesses {
 int guesses_load_terms(struct cluster *cluster);
 /* Call it before the log is cut at that entry, or replaced by a snapshot that ends there. */
 void guesses_drop(struct cluster *cluster, uint64_t entry);
-/* Turns a leader's append or snapshot into a heartbeat, if it would replace guessed entries that are the leader's own. */
+/* Turns a leader's append or snapshot into a heartbeat, if it would replace guessed entries that are the leader's
+ * own. */
 void guesses_spare(const struct cluster *cluster, struct message *message);
 /* Whether damage may explain that a member of the configuration has this other id. */
 bool guesses_allow_cluster(const struct cluster *cluster, uint64_t id);

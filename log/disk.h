@@ -95,7 +95,8 @@ struct log_cell {
 	uint64_t generation; /* the version number of the value last read or written; 0 before the first */
 	bool flawed;         /* the last read found only one valid slot */
 	/* Set by the owner of a cell file: a third slot in the file's second page repeats each saved value, under the
-	 * same sync. It takes over if the disk has lost the writes to the first page, and is left out on a full disk. */
+	 * same sync. It takes over if the disk has lost the writes to the first page, and is left out on a full
+	 * disk. */
 	bool mirrored;
 };
 

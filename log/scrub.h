@@ -117,8 +117,8 @@ struct log_last_write {
 	bool damaged;
 };
 struct log_last_write log_last_write(const struct log *log);
-/* Whether a durable entry's own header can be read, and so proves the entry's term. Otherwise log_term may give the term
- * of an earlier entry. Blocks. */
+/* Whether a durable entry's own header can be read, and so proves the entry's term. Otherwise log_term may give the
+ * term of an earlier entry. Blocks. */
 bool log_shows_term(struct log *log, uint64_t entry);
 /* Checks a log that was just opened with the option `copied`. Returns -EBADMSG with a message if an old store lies
  * among newer ones and may hold entries that a later leader has replaced. */

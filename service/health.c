@@ -246,7 +246,8 @@ void service_health(const struct service_state *state, struct service_health *he
 	else if (state->condition == SERVICE_STRAY || state->condition == SERVICE_DISK_HUNG ||
 	         state->condition == SERVICE_DISABLED)
 		say_condition(health, state->condition);
-	else if (state->leader == 0 && (state->awaits_repair || (state->probation && (state->voters_away > 0 || state->voters == 2))))
+	else if (state->leader == 0 &&
+	         (state->awaits_repair || (state->probation && (state->voters_away > 0 || state->voters == 2))))
 		say_wait(health, state);
 	else if (state->probation)
 		say_condition(health, SERVICE_ON_PROBATION);

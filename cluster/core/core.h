@@ -57,8 +57,8 @@ bool cluster_ready(const struct cluster *cluster);
 bool cluster_alone(const struct cluster *cluster);
 /* Whether this is the cluster's only voter. */
 bool cluster_votes_alone(const struct cluster *cluster);
-/* Whether the readable log makes this member the only voter, although it once had an entry by which others vote. The two
- * functions above are false then. */
+/* Whether the readable log makes this member the only voter, although it once had an entry by which others vote. The
+ * two functions above are false then. */
 bool cluster_lacks_members(const struct cluster *cluster);
 /* Sets cluster->vote.others_vote, if the latest configuration says so and is durable. Does not save it. */
 void cluster_note_voters(struct cluster *cluster);

@@ -56,7 +56,8 @@ bool cluster_alone(const struct cluster *cluster)
 
 bool cluster_votes_alone(const struct cluster *cluster)
 {
-	return machine_is_only_voter(&cluster->machine.members, cluster->identity.id) && !cluster_lacks_members(cluster);
+	return machine_is_only_voter(&cluster->machine.members, cluster->identity.id) &&
+	       !cluster_lacks_members(cluster);
 }
 
 bool cluster_lacks_members(const struct cluster *cluster)

@@ -48,7 +48,8 @@ void ballot_ask_others(struct cluster *cluster, const struct message *request)
 	}
 }
 
-/* Whether a standby confirms that it is one. Its log may be longer, but then has nothing committed that the voters lack. */
+/* Whether a standby confirms that it is one. Its log may be longer, but then has nothing committed that the voters
+ * lack. */
 static bool abstains(const struct cluster *cluster, const struct message *vote)
 {
 	return vote->vote_result.standby && !vote->vote_result.pre && vote->term == core_term(cluster->core) &&

@@ -49,12 +49,12 @@ int probation_open(struct cluster *cluster, bool copied, struct clog_error *err)
 		return clog_error_set(err, lost.code, "%s", lost.text);
 	if (MUTANT(PROBATION_FORGOTTEN))
 		cluster_set_probation(cluster, false, 0);
-	const char *reason = copied   ? "the data folder is a copy and may be out of date"
-	                     : !whole || lost_members ? "the end of this member's log is missing"
-	                     : !sure ? "the end of this member's log is damaged or unreadable, so records may be missing"
-	                     : cluster->vote.rebuilt
-	                             ? "cannot read the file 'vote', which stores this member's Raft term and vote"
-	                             : NULL;
+	const char *reason =
+		copied                   ? "the data folder is a copy and may be out of date"
+		: !whole || lost_members ? "the end of this member's log is missing"
+		: !sure ? "the end of this member's log is damaged or unreadable, so records may be missing"
+		: cluster->vote.rebuilt ? "cannot read the file 'vote', which stores this member's Raft term and vote"
+					: NULL;
 	/* A copy may be older than the member's first entry. */
 	const int rc = reason == NULL || (!cluster->vote.has_log && !copied) ? 0 : begin_at_start(cluster, reason, err);
 	/* If log_accept_end fails, the next start detects the same condition again. */

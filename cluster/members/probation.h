@@ -57,8 +57,8 @@ struct ballot {
  * end of its log. Call it after opening the log, and before starting the member. Blocks. */
 int probation_open(struct cluster *cluster, bool copied, struct clog_error *err);
 bool probation_on(const struct cluster *cluster);
-/* Begins probation at a member that is about to drop entries for the current leader's. It has forgotten no vote, and that
- * leader has all that it acknowledged and was committed. So no new leader is needed. */
+/* Begins probation at a member that is about to drop entries for the current leader's. It has forgotten no vote, and
+ * that leader has all that it acknowledged and was committed. So no new leader is needed. */
 void probation_until_term(struct cluster *cluster, const char *reason);
 /* Begins probation if a peer's MESSAGE_ALIVE shows a later run or a longer log of this member than it knows of. */
 void probation_told(struct cluster *cluster, const struct message *alive);

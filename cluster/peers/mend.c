@@ -350,7 +350,8 @@ bool mend_take_untried(struct cluster *cluster)
 static void give_up(struct cluster *cluster, const struct message *message)
 {
 	const struct mend *mend = &cluster->peers.mend;
-	if (mend->next_entry == 0 || message->fetch.first_entry != mend->next_entry || mend->last_entry > cluster->commit)
+	if (mend->next_entry == 0 || message->fetch.first_entry != mend->next_entry ||
+	    mend->last_entry > cluster->commit)
 		return;
 	struct machine machine;
 	machine_init(&machine);

@@ -5,8 +5,8 @@
  * the others for a good copy MEND_VAIN times.
  *
  * Another member's frames are used only if they fit the chain of checksums. Frames that fit on both sides are the very
- * ones that were here, so they need not be committed. Otherwise two members with damage in their last entries would wait
- * for a leader, which neither can become. Only the front of a damaged range needs committed frames.
+ * ones that were here, so they need not be committed. Otherwise two members with damage in their last entries would
+ * wait for a leader, which neither can become. Only the front of a damaged range needs committed frames.
  *
  * A checkpoint (log/scrub.h) lets a member start despite unreadable entries, and a leader that cannot send an entry
  * moves its base past it. */

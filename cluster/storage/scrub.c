@@ -48,7 +48,8 @@ static void tell_last_write(const struct cluster *cluster)
 	if (write.first_entry == 0)
 		return;
 	observe_event(OBSERVE_WARNING, "log_end_dropped", OBSERVE_NUMBER("first_entry", write.first_entry),
-	              OBSERVE_NUMBER("last_entry", write.last_entry), OBSERVE_NUMBER("first_offset", write.first_offset),
+	              OBSERVE_NUMBER("last_entry", write.last_entry),
+	              OBSERVE_NUMBER("first_offset", write.first_offset),
 	              OBSERVE_NUMBER("next_offset", write.next_offset),
 	              OBSERVE_TEXT("reason", log_end_unsure(cluster->log)
 	                                             ? "the last write is damaged, and may have been acknowledged"

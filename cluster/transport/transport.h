@@ -45,9 +45,9 @@ struct transport_ops {
 	void (*arriving)(void *arg, const struct message *message);
 	/* The way to a member, which was busy or not there, is free. */
 	void (*writable)(void *arg, uint64_t member);
-	/* A member has refused this process for another one that is connected as this member. That one lives and listens
-	 * at `welcome->twin`, or else it may have ended, and the welcome is `contested`. A welcome with neither ends
-	 * such a wait: the member has admitted this process. */
+	/* A member has refused this process for another one that is connected as this member. That one lives and
+	 * listens at `welcome->twin`, or else it may have ended, and the welcome is `contested`. A welcome with neither
+	 * ends such a wait: the member has admitted this process. */
 	void (*twin)(void *arg, const struct wire_hello *welcome);
 };
 

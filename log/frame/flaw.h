@@ -18,8 +18,8 @@ struct flaw {
 
 /* Gives the flaw of a whole frame that has a valid header, and fails frame_check_body. */
 void flaw_find(const unsigned char *bytes, const struct frame_header *header, struct flaw *flaw);
-/* Whether flipping one bit makes that frame valid. If so, gives the place of its byte. Changes the bytes only during the
- * call. Other damage passes for a flipped bit with a chance of the part's bits in 2^32. */
+/* Whether flipping one bit makes that frame valid. If so, gives the place of its byte. Changes the bytes only during
+ * the call. Other damage passes for a flipped bit with a chance of the part's bits in 2^32. */
 bool flaw_is_one_bit(unsigned char *bytes, const struct frame_header *header, const struct flaw *flaw, uint32_t *place);
 /* The same for FRAME_HEADER_SIZE bytes that are not the header of the entry after `tail`. */
 bool flaw_is_one_bit_of_header(unsigned char *bytes, const struct log_tail *tail, uint32_t *place);

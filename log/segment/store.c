@@ -22,8 +22,8 @@
 #define FLAG_DAMAGED 2u
 #define EXTRA_SIZE (TAIL_SIZE + 4 * STORE_DROPPED_MAX)
 #define SCAN_PIECE (1u << 20)
-/* Bytes of zeros written at a time. The kernel caches a write in pages as large as the write, and walks all blocks of such a
- * page whenever a round changes or syncs one of them. */
+/* Bytes of zeros written at a time. The kernel caches a write in pages as large as the write, and walks all blocks of
+ * such a page whenever a round changes or syncs one of them. */
 #define ZEROS_SIZE (32u << 10)
 
 static_assert(16 + MARK_SIZE + EXTRA_SIZE <= STORE_SLOT_USED, "a slot's head, value and extra bytes");

@@ -126,8 +126,8 @@ static int write_frames(struct log_job *job, struct job_step *step, const struct
 	for (size_t i = 0; rc == 0 && i < step->piece_count; i++)
 		rc = pages_write(disk, step->handle, pieces[i].bytes, pieces[i].size, pieces[i].position);
 	pages_set_patience(0);
-	/* Only now is it known how large a new store is. Its frames are durable before it has its name, so both slots of
-	 * its mark may cover them. */
+	/* Only now is it known how large a new store is. Its frames are durable before it has its name, so both slots
+	 * of its mark may cover them. */
 	const struct store_mark whole = {
 		.tail = step->mark.intent, .position = end, .size = step->there, .history = step->mark.history};
 	for (int i = 0; rc == 0 && step->create && i < 2; i++)

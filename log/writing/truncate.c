@@ -1,8 +1,8 @@
 /* Cutting the tail.
  *
  * On the disk, in an order in which every step leaves a log that opens: the segments after the one that is cut are
- * deleted, the last one first, each after the one before it has stopped naming it (end.h); then the durable mark is lowered, and synced; only then are the frames that are gone
- * overwritten, so that no start finds them again. */
+ * deleted, the last one first, each after the one before it has stopped naming it (end.h); then the durable mark is
+ * lowered, and synced; only then are the frames that are gone overwritten, so that no start finds them again. */
 #include "log/pages.h"
 #include "log/segment/end.h"
 #include "log/segment/tail.h"

@@ -138,7 +138,8 @@ static void a_misplaced_copy_of_the_last_frames_is_damage(void **state)
 	const uint64_t offset = several_append(&several, 0, "precious");
 	several_pass(&several, 2 * CLUSTER_IDLE_MS);
 	several_kill(&several, 1);
-	memcpy(bytes, memory_disk_bytes(disk_of(1), STORE, &(size_t){0}) + STORE_FRAMES + MEMORY_PAGE_SIZE, sizeof bytes);
+	memcpy(bytes, memory_disk_bytes(disk_of(1), STORE, &(size_t){0}) + STORE_FRAMES + MEMORY_PAGE_SIZE,
+	       sizeof bytes);
 	memory_disk_poke(disk_of(1), STORE, STORE_FRAMES + sizeof bytes, bytes, sizeof bytes);
 	several_open(&several, 1);
 	expect_all_whole(offset, "precious");
@@ -216,8 +217,8 @@ static void a_member_that_lacks_an_applied_entry_confirms_no_end(void **state)
 
 /* ---- Terms ---- */
 
-/* Node 1 leads, and stores a record with node 0 alone. Returns its offset. Then it stores more that nobody else gets. All
- * are down afterwards, and damage hides its entries from the first of its term to that record. */
+/* Node 1 leads, and stores a record with node 0 alone. Returns its offset. Then it stores more that nobody else gets.
+ * All are down afterwards, and damage hides its entries from the first of its term to that record. */
 static uint64_t hide_term(void)
 {
 	static struct sent sent[2];
@@ -423,7 +424,8 @@ static void a_member_that_was_just_demoted_is_asked_for_its_vote(void **state)
 {
 	several_found_warm(&several, 3);
 	several_kill(&several, 2);
-	struct told told = {.command = {.kind = SERVICE_SET_ROLE, .member = several.nodes[2].id, .role = SERVICE_STANDBY}};
+	struct told told = {
+		.command = {.kind = SERVICE_SET_ROLE, .member = several.nodes[2].id, .role = SERVICE_STANDBY}};
 	several_tell(&several, 0, &told);
 	several_settle(&several);
 	const uint64_t entry = harm_cluster(1)->machine.members.entry;

@@ -76,7 +76,8 @@ static ssize_t faulty_read(struct log_disk *door, int handle, void *data, size_t
 static int faulty_write(struct log_disk *door, int handle, const void *data, size_t size, uint64_t position)
 {
 	int rc = strike(door, FAULTY_WRITE);
-	const size_t unit = ((struct faulty_disk *)door)->unit_size, past = unit == 0 ? 0 : (position + size / 2) % unit;
+	const size_t unit = ((struct faulty_disk *)door)->unit_size,
+		     past = unit == 0 ? 0 : (position + size / 2) % unit;
 
 	if (rc != 0 && way_of(door) == FAULTY_PARTLY && past <= size / 2)
 		inner_of(door)->write(inner_of(door), handle, data, size / 2 - past, position);

@@ -104,7 +104,8 @@ void memory_disk_keep_sectors_whole(struct memory_disk *disk, const char *ending
 static bool keeps_sectors_whole(const struct memory_disk *disk, size_t file)
 {
 	for (size_t i = 0; i < disk->names.count; i++)
-		if (disk->names.items[i].file == (int)file && memory_ends_with(disk->names.items[i].path, disk->whole_sectors))
+		if (disk->names.items[i].file == (int)file &&
+		    memory_ends_with(disk->names.items[i].path, disk->whole_sectors))
 			return true;
 	return false;
 }

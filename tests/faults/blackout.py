@@ -240,7 +240,8 @@ class Harness(harness.Harness):
         try:
             self.start_members()
             limits = json.dumps({"bytes": RETENTION, "seconds": 0})
-            until(lambda: self.client.ask(self.machines[0], "retention", "PUT", limits), WAIT_S, "the log has a retention")
+            until(lambda: self.client.ask(self.machines[0], "retention", "PUT", limits), WAIT_S,
+                  "the log has a retention")
             for number in itertools.takewhile(lambda _: not self.has_enough(), range(2 * self.options.rounds + 8)):
                 self.round(number)
             self.counts["events log_end_dropped"] = sum(said(machine)["log_end_dropped"] for machine in self.machines)

@@ -66,7 +66,8 @@ void aim_end(struct sim *sim);
  * damage would look like a torn write. */
 bool strike_disk(struct node *node, enum aim_target target);
 /* Flips a bit in a record of a member that is down, in the last frame of records at or below *entry that its last store
- * has, but not just before a torn write (log/segment/tear.h). Gives that frame's entry. Returns false if there is none. */
+ * has, but not just before a torn write (log/segment/tear.h). Gives that frame's entry. Returns false if there is
+ * none. */
 bool strike_record(struct node *node, uint64_t *entry);
 /* Whether the last store of a member is a reused one; and if the member is down, whether it has a torn write. */
 void strike_survey(struct node *node, bool *torn, bool *reused);

@@ -76,7 +76,8 @@ static bool survey(struct store *store, struct node *node)
 	return store->count > 0 && tail.entry == node->durable;
 }
 
-/* Whether the mark tells of a write after the frames that the member knew to be durable, and that write is not whole. */
+/* Whether the mark tells of a write after the frames that the member knew to be durable, and that write is not
+ * whole. */
 static bool has_torn_write(const struct store *store)
 {
 	struct frame_header header;
