@@ -188,8 +188,13 @@ static bool is_spent(const struct check_job *job, uint32_t attempts)
 	return attempts != 0 && (job->failed >= attempts || job->given_up);
 }
 
+/* The jobs that a wake concerns. They are one case, or a single wake of all jobs could outweigh all others. */
+struct woken {
+	bool any, excused;
+};
+
 /* Whether the job's slip still has it wait for far longer than clocks differ. */
-static bool sleeps_on(const struct call *call, const struct check_reader *reader, uint64_t offset)
+static bool sleeps_on(const struct call *call, const struct check_reader *reader, uint64_t offset, struct woken *woken)
 {
 	struct sim *sim = call->node->sim;
 	if (offset < check_first_open(sim, reader) || offset >= reader->job_count || reader->jobs[offset].acknowledged)
@@ -203,8 +208,9 @@ static bool sleeps_on(const struct call *call, const struct check_reader *reader
 		return false;
 	const bool excused = excuses_short_since(sim, call->sent_us) || excuses_set_back(sim, slip->entry) ||
 	                     (reader->delivery_entry > call->since && is_spent(job, reader->proposed_attempts));
-	return shares_judge(sim, SHARE_WAKE, excused) && is_unchanged(call, reader, offset) &&
-	       !agenda_is_woken(reader, slip) && slip->time_ns > times_leader_ns(sim, call->sent_us) + 3 * SECOND_NS;
+	*woken = (struct woken){true, woken->excused || excused};
+	return !excused && is_unchanged(call, reader, offset) && !agenda_is_woken(reader, slip) &&
+	       slip->time_ns > times_leader_ns(sim, call->sent_us) + 3 * SECOND_NS;
 }
 
 static void check_wake(const struct call *call)
@@ -213,11 +219,14 @@ static void check_wake(const struct call *call)
 	const struct service_command *command = &call->command;
 	const struct check_reader *reader = &sim->check.readers[command->reader];
 	const bool all = command->offset == SERVICE_WAKE_ALL;
+	struct woken woken = {0};
 	for (uint64_t at = all ? 0 : command->offset; at < (all ? reader->job_count : command->offset + 1); at++)
-		if (sleeps_on(call, reader, at))
+		if (sleeps_on(call, reader, at, &woken))
 			world_break(&sim->world,
 			            "%s confirms a wake of record %" PRIu64 " of reader %u, which still waits",
 			            call->node->name, at, command->reader);
+	if (woken.any)
+		shares_judge(sim, SHARE_WAKE, woken.excused);
 	sim->counts.events[all ? SIM_WOKEN_ALL : SIM_WOKEN] += command->woken_count > 0;
 	pairs_use(sim, reader->log, FEATURE_WAKE);
 }
