@@ -16,7 +16,7 @@ foreach place : ['machine/configuration', 'data/identity', 'data/first_level', '
 endforeach
 
 # Several members, with the links between them in the test's hands.
-several_lib = static_library('several', 'several.c', 'several_ask.c', 'several_fixture.c', 'several_look.c', 'many.c', 'harm.c', 'queue/jobs.c',
+several_lib = static_library('several', 'several.c', 'several_ask.c', 'several_fixture.c', 'several_look.c', 'many.c', 'harm.c', 'guesses/guess.c', 'queue/jobs.c',
   'keys/keyed.c', 'locks/locked.c',
   include_directories: root, dependencies: cluster_host_dep)
 small_rounds_dep = declare_dependency(link_whole: static_library('small_rounds', '../../cluster/keys/newest.c',
@@ -30,7 +30,8 @@ foreach place, more : {'several_allocation': [test_allocation_dep], 'members/joi
     'members/probation': [], 'members/progress': [], 'data/birth': [],
     'data/recover': [],
     'members/bootstrap': [], 'members/broker': [],
-    'logs/logs': [], 'damage': [], 'guesses': [], 'unreadable': [], 'lost': [], 'storage/reclaim': [], 'storage/space': [], 'storage/drain': [], 'readers/readers': [],
+    'logs/logs': [], 'damage': [], 'guesses/guesses': [], 'guesses/guessed_members': [],
+    'unreadable': [], 'lost': [], 'storage/reclaim': [], 'storage/space': [], 'storage/drain': [], 'readers/readers': [],
     'commands/survey': [], 'readers/stranded': [], 'readers/resume': [], 'logs/parts': [], 'keys/configs': [],
     'keys/room': [], 'keys/costs': [], 'keys/letters': [], 'keys/newest': [], 'keys/rounds': [small_rounds_dep],
     'keys/leftover': [small_rounds_dep],
