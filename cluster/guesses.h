@@ -19,6 +19,7 @@
  * Ends of logs
  *  6. Damage hides which logs a committed entry had records of, or how many. The member waits for the repair before it
  *     applies that entry, and if none comes, confirms no read as fresh (served_knows_ends).
+ *     Nor does an unreadable pack count as proof that a trim was committed (storage/refill.c).
  *
  * Terms of entries
  *  7. Damage hides headers. The log gives those entries the term before them, which is right only if the next known

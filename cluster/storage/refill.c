@@ -184,10 +184,14 @@ bool refill_write(struct cluster *cluster)
 
 /* ---- Answering ---- */
 
-/* Whether a trim of the log to `offset` has already deleted records from this member's disk. */
+/* Whether a trim of the log to `offset` has already deleted records from this member's disk. Records that are missing
+ * prove nothing while a pack is unreadable. */
 static bool is_carried_out(struct cluster *cluster, const struct service_log *log, uint64_t offset)
 {
-	return origin_lacks(cluster->log, (struct log_span){log->id, log->first_offset, MIN(offset, log->next_offset)});
+	const struct log_span lost = {log->id, log->first_offset, MIN(offset, log->next_offset)};
+	struct log_archive_stat archive;
+	log_archive_stat(cluster->log, &archive);
+	return archive.unreadable == 0 && origin_lacks(cluster->log, lost);
 }
 
 /* Encodes a catalog of just the default log into machine_code, for a cluster that has no catalog. Returns the size. */

@@ -274,6 +274,25 @@ static void a_restarted_leader_does_not_offer_records_that_its_last_trim_has_del
 	expect_all(2);
 }
 
+static void but_an_unreadable_pack_does_not_prove_that_trim(void **state)
+{
+	struct told trim = {.command = {.kind = SERVICE_TRIM, .offset = 20}};
+	found(3);
+	several_kill(&several, 2);
+	churn(20);
+	several_kill(&several, 1);
+	trim.command.log = quiet;
+	several_tell(&several, 0, &trim);
+	several_pass(&several, 100);
+	several_kill(&several, 0);
+	memory_disk_fail_reads(several_member(&several, 0)->memory, ".pack");
+	several_open(&several, 0);
+	several_open(&several, 2);
+	several_await(&several, is_fetching, NULL, "the leader's answer about its archive");
+	const struct catalog_row *row = catalog_row(&several_cluster(&several, 2)->storage.refill.floors, quiet);
+	assert_true(row != NULL && row->log.first_offset == 0);
+}
+
 static uint64_t base_of(size_t at)
 {
 	struct log_tail base;
@@ -429,6 +448,7 @@ int main(void)
 		several_test(the_disk_holds_twice_what_is_alive_at_most_and_old_bytes_are_copied_about_once),
 		several_test(a_disk_that_always_has_a_segment_to_seal_still_archives),
 		several_test(a_restarted_leader_does_not_offer_records_that_its_last_trim_has_deleted),
+		several_test(but_an_unreadable_pack_does_not_prove_that_trim),
 		several_test(segments_that_go_after_a_restart_for_the_leaders_trims_are_no_damage),
 		several_test(a_full_disk_frees_a_segment_with_few_records_although_none_is_dead),
 		several_test(a_follower_without_room_for_the_live_records_is_full_until_its_disk_grows),
