@@ -320,9 +320,10 @@ int member_join(struct cluster *cluster, const struct message *message, uint64_t
 		memcpy(members.members[i].address, fresh[0].address, sizeof fresh[0].address);
 		return propose(cluster, &members, entry);
 	}
-	/* It does not know that it was removed, or it asked before that. An empty data folder gives it a new id. */
+	/* It does not know that it was removed, or it asked before that. An empty data folder gives it a new id. A
+	 * removal that is not committed may be undone, and the member's vote be needed for that. */
 	if (message->request.session != 0 || departed_has(cluster, fresh[0].id))
-		return -ENOENT;
+		return members.entry <= cluster->commit ? -ENOENT : VERDICT_IGNORE;
 	for (i = 0; i < members.count; i++)
 		if (strcmp(members.members[i].name, fresh[0].name) == 0)
 			return replace(cluster, i, entry);

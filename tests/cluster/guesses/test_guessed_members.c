@@ -119,6 +119,22 @@ static void a_member_that_was_just_demoted_is_asked_for_its_vote(void **state)
 	guess_expect_all_whole(several_append(&several, several_lead(&several), "next"), "next");
 }
 
+static void a_member_is_not_told_of_a_removal_that_may_be_undone(void **state)
+{
+	several_found_warm(&several, 2);
+	several.stalled[0] = true;
+	struct told told = {.command = {.kind = SERVICE_REMOVE, .member = several.nodes[1].id}};
+	several_tell(&several, 0, &told);
+	several_pass(&several, SEVERAL_LONG_MS);
+	assert_int_equal(harm_cluster(0)->machine.members.count, 1);
+	assert_true(several.nodes[0].received[MESSAGE_JOIN] > 1);
+	assert_false(harm_cluster(1)->members.removed);
+	several_kill(&several, 0);
+	several.stalled[0] = false;
+	several_open(&several, 0);
+	guess_expect_all_whole(several_append(&several, several_lead(&several), "next"), "next");
+}
+
 static void a_cluster_that_has_shrunk_to_one_starts_despite_damage(void **state)
 {
 	several_found_warm(&several, 2);
@@ -197,6 +213,7 @@ int main(void)
 		several_test(nor_do_two_voters_that_have_lost_the_promotion_of_the_third),
 		several_test(a_standby_with_a_longer_log_does_not_keep_two_voters_from_electing),
 		several_test(a_member_that_was_just_demoted_is_asked_for_its_vote),
+		several_test(a_member_is_not_told_of_a_removal_that_may_be_undone),
 		several_test(a_cluster_that_has_shrunk_to_one_starts_despite_damage),
 		several_test(raft_gets_the_members_that_a_repair_and_a_cut_bring_back),
 		several_test(a_member_that_must_guess_the_clusters_id_is_repaired),
