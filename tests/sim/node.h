@@ -97,6 +97,7 @@ struct node {
 	bool log_noted;   /* look_log_noted, then */
 	uint64_t first_entry; /* of its log then */
 	bool rotted;          /* its disk has, and is not whole again yet */
+	uint64_t whole_us;    /* when it last became whole again */
 	/* Its configuration when it died, and what it knew committed by it. */
 	struct service_member last_members[SERVICE_MEMBERS_MAX];
 	size_t last_count;

@@ -177,6 +177,12 @@ static bool awaits_repair(const struct node *node)
 	return false;
 }
 
+/* Until then the checker reads the damaged entries from memory. */
+static bool is_on_disk(const struct node *node)
+{
+	return log_durable(look_log(node->cluster)) >= node->sim->schedule.damaged_last[node->index];
+}
+
 static void look_after(struct node *node)
 {
 	struct sim *sim = node->sim;
@@ -188,13 +194,14 @@ static void look_after(struct node *node)
 		node_die(node, NODE_KILLED);
 	/* What was lost is there again, and replayed: the next damage may come. */
 	if (schedule_damaged(node) && !node->copied && node_up(node) && check_votes(node) && !host_rewrites(node) &&
-	    node->checked >= sim->schedule.damaged_last[node->index] && check_whole(node) &&
+	    node->checked >= sim->schedule.damaged_last[node->index] && is_on_disk(node) && check_whole(node) &&
 	    !awaits_repair(node) && check_archive_whole(node) && !look_logs_lost(node->cluster)) {
 		world_trace(&sim->world, "%s is whole again", node->name);
 		sim->schedule.damaged &= ~(1u << node->index);
 		excuses_regain(sim, node->id);
 		/* A page that nothing has needed so far must not add to the next fault. */
 		memory_disk_unspoil(node->memory);
+		node->whole_us = sim->world.now_us;
 		node->lossy = node->rotted = node->mixed = false;
 	}
 	if (node->id != 0 && check_is_member(node)) {

@@ -216,8 +216,10 @@ bool ids_may_refuse(const struct check_append *append, int status)
 		return false;
 	if (status == -ENOPROTOOPT)
 		return !append->id.allowed || sim->ids.off_asked;
-	for (unsigned i = 0; i < sim->node_count; i++)
-		if (sim->nodes[i].rotted || (node_up(&sim->nodes[i]) && excuses_unreadable(&sim->nodes[i])))
+	/* reference/errors.md: "Ids work again once another member has repaired it". An append may be older. */
+	for (const struct node *node = sim->nodes; node < sim->nodes + sim->node_count; node++)
+		if (node->rotted || node->whole_us > append->sent_us ||
+		    (node_up(node) && excuses_unreadable(node)))
 			return true;
 	return false;
 }
