@@ -88,10 +88,11 @@ static void judge(struct log *log, struct log_segment *segment, const struct sto
 	}
 	const bool one_bit = suspect->has_header ? flaw_is_one_bit(suspect->bytes, &suspect->header, &flaw, &place)
 	                                         : flaw_is_one_bit_of_header(suspect->bytes, end, &place);
-	if (!intended && !suspect->has_header && !one_bit)
-		return;
 	const bool torn = !latest->history.blank || may_be_torn(suspect, flaw.first) ||
 	                  may_be_torn(suspect, flaw.second);
+	/* The damaged slot of a mark may have had the intent. */
+	if (!intended && !suspect->has_header && !one_bit && (torn || !latest->flawed))
+		return;
 	last = intended ? latest->intent : last;
 	log->last_write = (struct log_last_write){.first_entry = end->entry + 1,
 	                                          .last_entry = MAX(last.entry, end->entry + 1),

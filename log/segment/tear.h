@@ -15,7 +15,8 @@
  * 3. The disk has also damaged the mark, or the synced frame just before the write.
  *
  * Each round's mark names the end of that round, its *intent*. So a start notices a write of which nothing is left, and
- * can say what it drops. Without an intent, only something that looks like the next frame is judged.
+ * can say what it drops. Without an intent, only something that looks like the next frame is judged, unless a
+ * damaged slot of the mark may have had the intent.
  *
  * This remains ambiguous, and counts as a tear: a sector of the last write is zeros again, or has its old bytes back,
  * or bytes that a near cell could have left. In a reused store, so does more than one wrong bit in a frame. All of

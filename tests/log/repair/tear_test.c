@@ -223,6 +223,19 @@ static void damage_beside_the_last_write_proves_that_it_is_no_tear(void **state)
 	}
 }
 
+static void garbage_is_proven_even_if_the_intent_is_damaged_too(void **state)
+{
+	write_round(1, 5, 1);
+	write_round(1, 300, 1);
+	struct memory_disk *copy = with_garbage(last.begin, FRAME_HEADER_SIZE);
+	const size_t newer = log_last_segment(log_under_test)->mark.generation % 2;
+	flip_bit(copy, 8 * (STORE_MARK + newer * LOG_CELL_SLOT_SIZE + 300));
+	struct log *log = script_open_sized(memory_disk_door(copy), SEGMENT_SIZE);
+	assert_true(log_last_write(log).damaged && log_end_unsure(log));
+	log_close(log);
+	memory_disk_destroy(copy);
+}
+
 static void a_start_moves_the_mark_over_the_frames_that_it_keeps(void **state)
 {
 	write_round(1, 5, 1);
@@ -293,6 +306,7 @@ int main(void)
 		TEST(no_tear_is_taken_for_damage),
 		TEST(a_write_of_which_nothing_is_left_is_reported),
 		TEST(damage_beside_the_last_write_proves_that_it_is_no_tear),
+		TEST(garbage_is_proven_even_if_the_intent_is_damaged_too),
 		TEST(a_start_moves_the_mark_over_the_frames_that_it_keeps),
 		TEST(a_store_stays_blank_after_a_tear),
 		TEST(and_after_a_cut),
