@@ -283,6 +283,9 @@ void receive_early(struct cluster *cluster)
 
 static void receive_alive(struct cluster *cluster, const struct message *message, struct peer *peer)
 {
+	/* A member that has started again may have another disk, and on probation it answers no append. */
+	if (peer->alive_start != 0 && message->start > peer->alive_start)
+		peer->full = false;
 	peer->alive = message->alive;
 	peer->alive_start = message->start;
 	progress_heard(cluster, message);
