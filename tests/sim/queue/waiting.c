@@ -190,7 +190,8 @@ static bool is_spent(const struct check_job *job, uint32_t attempts)
 
 /* The jobs that a wake concerns. They are one case, or a single wake of all jobs could outweigh all others. */
 struct woken {
-	bool any, excused;
+	bool any;
+	bool excused; /* one of them passes only by an excuse */
 };
 
 /* Whether the job's slip still has it wait for far longer than clocks differ. */
@@ -208,9 +209,10 @@ static bool sleeps_on(const struct call *call, const struct check_reader *reader
 		return false;
 	const bool excused = excuses_short_since(sim, call->sent_us) || excuses_set_back(sim, slip->entry) ||
 	                     (reader->delivery_entry > call->since && is_spent(job, reader->proposed_attempts));
-	*woken = (struct woken){true, woken->excused || excused};
-	return !excused && is_unchanged(call, reader, offset) && !agenda_is_woken(reader, slip) &&
-	       slip->time_ns > times_leader_ns(sim, call->sent_us) + 3 * SECOND_NS;
+	const bool sleeps = is_unchanged(call, reader, offset) && !agenda_is_woken(reader, slip) &&
+	                    slip->time_ns > times_leader_ns(sim, call->sent_us) + 3 * SECOND_NS;
+	*woken = (struct woken){true, woken->excused || (sleeps && excused)};
+	return sleeps && !excused;
 }
 
 static void check_wake(const struct call *call)
