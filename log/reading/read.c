@@ -154,6 +154,16 @@ static int begin_viewed(struct log *log, struct log_read *read)
 	return rc;
 }
 
+/* Damage may begin with a frame that was cut, and that is valid again (struct store_history). So in a store that has
+ * been cut, a read of frames ends before the next damage. */
+static void stop_before_damage(const struct log *log, struct log_read *read, const struct log_segment *segment)
+{
+	for (const struct log_damage *damage = log->damage; damage < log->damage + log->damage_count; damage++)
+		if (segment->history.dropped[0] != 0 && damage->segment == segment->base.entry + 1 &&
+		    damage->first_entry >= read->entry && damage->position < read->limit)
+			read->limit = damage->position;
+}
+
 int log_read_begin(struct log *log, struct log_read *read)
 {
 	assert(read->kind != (read->viewed ? LOG_READ_FRAMES : LOG_READ_LOCATE));
@@ -181,6 +191,8 @@ int log_read_begin(struct log *log, struct log_read *read)
 	else
 		segment = find_segment(log, read->offset, offset_of);
 	enter(log, read, segment);
+	if (read->kind == LOG_READ_FRAMES)
+		stop_before_damage(log, read, segment);
 	if (segment->index != NULL) {
 		read_place(read, segment->index);
 		take_header(log, read);
@@ -339,7 +351,9 @@ static int read_stored(struct log *log, struct log_segment *segment, uint64_t en
 	rc = window_at(&window, position, FRAME_HEADER_SIZE, &stored->bytes);
 	if (rc == 0)
 		rc = frame_decode_header(stored->bytes, &stored->header);
-	if (rc == 0 && stored->header.shown.entry != entry)
+	if (rc == 0 &&
+	    (stored->header.shown.entry != entry ||
+	     (store_has_dropped(&segment->history, stored->header.shown.chain) && log_is_damaged(log, entry))))
 		rc = -EBADMSG;
 	if (rc == 0)
 		rc = window_at(&window, position, stored->header.shown.size, &stored->bytes);

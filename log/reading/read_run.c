@@ -354,7 +354,7 @@ static int run_frames(struct log_read *read, bool wait)
 {
 	struct window window;
 	uint64_t position = read->frame_position, entry = read->entry;
-	int rc = 0;
+	int rc = position < read->limit ? 0 : -EBADMSG;
 	read_open_window(read, &window, read->size < READ_PIECE ? read->size : READ_PIECE, wait);
 	while (rc == 0 && position < read->limit) {
 		const unsigned char *bytes;

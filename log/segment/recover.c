@@ -178,12 +178,13 @@ static int expect_current(struct walk *walk)
 {
 	struct frame_header header;
 	const unsigned char *bytes;
-	const uint32_t *dropped = walk->recovery->history.dropped;
+	const struct store_history *history = &walk->recovery->history;
 	bool current = true;
-	int rc = dropped[0] == 0 ? 0 : store_scan_header(&walk->scan, &header, &bytes);
-	for (size_t i = 0; rc == 0 && i < STORE_DROPPED_MAX && dropped[i] != 0; i++)
-		if (header.shown.chain == dropped[i])
-			rc = leads_to_goal(walk, walk->scan.position, &walk->scan.tail, &current);
+	if (history->dropped[0] == 0)
+		return 0;
+	int rc = store_scan_header(&walk->scan, &header, &bytes);
+	if (rc == 0 && store_has_dropped(history, header.shown.chain))
+		rc = leads_to_goal(walk, walk->scan.position, &walk->scan.tail, &current);
 	return rc == 0 && !current ? -ENODATA : rc;
 }
 

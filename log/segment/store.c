@@ -66,6 +66,14 @@ void store_note_dropped(struct store_history *history, uint32_t chain)
 	history->dropped[0] = chain;
 }
 
+bool store_has_dropped(const struct store_history *history, uint32_t chain)
+{
+	for (size_t i = 0; i < STORE_DROPPED_MAX && history->dropped[i] != 0; i++)
+		if (history->dropped[i] == chain)
+			return true;
+	return false;
+}
+
 int store_read_blank(struct log_disk *disk, int handle, bool *blank)
 {
 	unsigned char magic[sizeof STORE_MAGIC];

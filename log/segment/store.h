@@ -63,6 +63,7 @@ struct store_mark {
 };
 
 void store_note_dropped(struct store_history *history, uint32_t chain);
+bool store_has_dropped(const struct store_history *history, uint32_t chain);
 /* Finds out whether a store that is about to be used has only zeros. A reused one still has its head. */
 int store_read_blank(struct log_disk *disk, int handle, bool *blank);
 

@@ -1,4 +1,5 @@
 /* Damage to the last write is proven, and a tear never passes for it. */
+#include <errno.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -292,6 +293,16 @@ static void a_cut_frame_that_the_disk_brings_back_is_damage(void **state)
 	assert_false(log_is_damaged(log_under_test, 1));
 	assert_true(log_is_damaged(log_under_test, 2) && log_is_damaged(log_under_test, 3));
 	assert_int_equal(log_durable(log_under_test), 13);
+	struct log_frame *frame;
+	assert_int_equal(log_read_frame(log_under_test, 2, &frame, NULL), -EBADMSG);
+	for (uint64_t entry = 1; entry <= 2; entry++) {
+		struct log_read read = {.kind = LOG_READ_FRAMES, .entry = entry, .size = SEGMENT_SIZE};
+		assert_int_equal(log_read_begin(log_under_test, &read), 0);
+		log_read_run(&read, true);
+		assert_int_equal(read.status, entry == 1 ? 0 : -EBADMSG);
+		assert_int_equal(read.data_size, entry == 1 ? log_under_test->damage[0].position - STORE_FRAMES : 0);
+		log_read_end(log_under_test, &read);
+	}
 }
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
