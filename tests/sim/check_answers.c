@@ -82,7 +82,9 @@ static void acknowledged(struct check_append *append)
 	struct service_log shown = {0};
 	if (service_log(node->service, append->log, &shown) != 0 && log->removed != 0)
 		return;
-	if (shown.next_offset < first_offset + append->count && check_has_log(node) && knows_log(node))
+	/* guide/guarantees.md: a member "whose damage hides where a log ends goes on serving what it has". */
+	if (shown.next_offset < first_offset + append->count && check_has_log(node) && knows_log(node) &&
+	    !look_logs_lost(node->cluster))
 		world_break(&sim->world,
 		            "%s acknowledges append %" PRIu64 " at %" PRIu64 ", and shows %" PRIu64
 		            " as the next offset",

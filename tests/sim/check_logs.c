@@ -208,7 +208,8 @@ static bool inherits_hole(const struct node *node, uint32_t id, uint64_t offset)
 	const bool installs = node->write != NULL && node->write->kind == JOB_INSTALL;
 	return installs && leader != NULL && node_up(leader) && (schedule_damaged(leader) || waits_outage(leader)) &&
 	       (log_archive_lacks(look_log(leader->cluster), &record) ||
-	        (look_was_refused(node->cluster) && node->sim->world.now_us < leader->repaired_us + WORLD_SECOND));
+	        (look_was_refused(node->cluster) &&
+	         (excuses_unreadable(leader) || node->sim->world.now_us < leader->repaired_us + WORLD_SECOND)));
 }
 
 /* Moves a span's beginning past the records that packs have, even if the member holds them for damaged. */

@@ -281,7 +281,7 @@ static void check_appends(struct node *node)
 		*ok_since_us = 0;
 	else if (*ok_since_us == 0)
 		*ok_since_us = now_us;
-	if (idle && is_healthy(node))
+	if (idle && is_healthy(node) && !excuses_outrun(node))
 		world_break(&sim->world, "trial %s: %s is healthy, and has taken no append for %" PRIu64 " s",
 		            fault_name(trial->fault), node->name, trial->bound_us / WORLD_SECOND);
 	if (idle && *ok_since_us != 0 && now_us > *ok_since_us + trial->bound_us)

@@ -104,6 +104,13 @@ static bool followers_are_full(const struct node *node)
 	return false;
 }
 
+bool excuses_outrun(const struct node *node)
+{
+	const uint64_t lag_entries = 300;
+	return node->waits.crawl_until_us > node->sim->world.now_us &&
+	       node->sim->check.last > log_durable(look_log(node->cluster)) + lag_entries;
+}
+
 bool excuses_short_since(const struct sim *sim, uint64_t us)
 {
 	for (unsigned i = 0; i < sim->node_count; i++)

@@ -124,6 +124,9 @@ void excuses_regain(struct sim *sim, uint64_t member);
 bool excuses_cramped(const struct node *node);
 /* Whether a write may fail. The reserve prevents that, unless it is taken away or an install needs more. */
 bool excuses_starves(const struct node *node);
+/* Whether the others commit faster than this member's crawling disk can write. reference/health.md: "If its lag grows,
+ * its disk or network is too slow". */
+bool excuses_outrun(const struct node *node);
 /* Whether a leader has been short of room since then. */
 bool excuses_short_since(const struct sim *sim, uint64_t us);
 /* When the entry being judged was proposed: whether the leader had no room for a roster, whether its disk was about to
