@@ -32,7 +32,8 @@ static int tell_terms(struct cluster *cluster)
 		return -ENOMEM;
 	guesses->first_entry = guesses->last_entry = 0;
 	uint64_t entry = cluster->applied.entry;
-	for (const struct log_term *run = terms; run < terms + term_count; run++) {
+	for (size_t i = 0; i < term_count; i++) {
+		const struct log_term *run = &terms[i];
 		if (count == 0 || runs[count - 1].last_entry < cluster->applied.entry)
 			count = add_run(runs, count, MIN(run->last_entry, cluster->applied.entry), run->term);
 		while (entry < run->last_entry) {

@@ -157,7 +157,7 @@ int birth_check(struct log_disk *disk, const char *data, bool *copied, struct cl
 uint64_t birth_generation(struct log_disk *disk, const char *data)
 {
 	char path[PATH_MAX];
-	struct log_cell cell;
+	struct log_cell cell = {0};
 	struct note note;
 	if (log_disk_path(path, data, "stamps", NULL) != 0 ||
 	    log_cell_peek(disk, path, &cell, &note, sizeof note, NULL) != 0)

@@ -158,10 +158,12 @@ static int begin_viewed(struct log *log, struct log_read *read)
  * been cut, a read of frames ends before the next damage. */
 static void stop_before_damage(const struct log *log, struct log_read *read, const struct log_segment *segment)
 {
-	for (const struct log_damage *damage = log->damage; damage < log->damage + log->damage_count; damage++)
+	for (size_t i = 0; i < log->damage_count; i++) {
+		const struct log_damage *damage = &log->damage[i];
 		if (segment->history.dropped[0] != 0 && damage->segment == segment->base.entry + 1 &&
 		    damage->first_entry >= read->entry && damage->position < read->limit)
 			read->limit = damage->position;
+	}
 }
 
 int log_read_begin(struct log *log, struct log_read *read)

@@ -127,7 +127,7 @@ static int check_page(struct scrub_job *step, int handle, const char *path)
 {
 	struct log_job *job = &step->job;
 	struct log_tail head;
-	struct log_cell cell;
+	struct log_cell cell = {0};
 	struct store_mark mark;
 	const int marked = job->goal_position == 0 ? 0 : store_read_mark(step->reader, handle, &cell, &mark);
 	step->mark_lost = marked == -EBADMSG || marked == LOG_CELL_UNREADABLE;

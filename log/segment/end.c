@@ -24,7 +24,7 @@ static struct store_mark at_base(const struct log_tail *base, bool continued)
 int end_note_next(struct log_disk *disk, int handle, const struct log_tail *base, bool exists)
 {
 	const struct store_mark wanted = at_base(base, exists);
-	struct log_cell cell;
+	struct log_cell cell = {0};
 	struct store_mark mark;
 	int rc = store_read_mark(disk, handle, &cell, &mark);
 	if (rc == 0 && mark.end == wanted.end)
@@ -49,7 +49,7 @@ static bool is_prefix(const struct log *log, const struct log_segment *segment, 
 /* Returns 1 if the store may hold entries that a later leader has replaced, 0 if not, -ENOMEM, or the disk's error. */
 static int is_stale(const struct log *log, const struct log_segment *segment, int handle)
 {
-	struct log_cell cell;
+	struct log_cell cell = {0};
 	struct store_mark mark;
 	int rc = store_read_mark(log->disk, handle, &cell, &mark);
 	if (rc != 0 || mark.end == STORE_CONTINUED)

@@ -67,9 +67,11 @@ static bool may_be_torn(const struct suspect *suspect, struct flaw_span span)
 static bool has_other_damage(const struct log *log, const struct log_segment *segment, const struct store_mark *latest)
 {
 	bool found = latest->flawed;
-	for (const struct log_damage *damage = log->damage; damage < log->damage + log->damage_count; damage++)
+	for (size_t i = 0; i < log->damage_count; i++) {
+		const struct log_damage *damage = &log->damage[i];
 		found = found || (damage->segment == segment->base.entry + 1 &&
 		                  damage->position + damage->size >= segment->position);
+	}
 	return found;
 }
 

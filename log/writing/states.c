@@ -256,7 +256,7 @@ static bool is_between(const struct scrub_job *step)
 {
 	char path[PATH_MAX];
 	unsigned char value[LOG_BASE_SIZE];
-	struct log_cell cell;
+	struct log_cell cell = {0};
 	log_file_path(path, step->job.folder, LOG_BASE);
 	return log_cell_peek(step->job.disk, path, &cell, value, sizeof value, NULL) == 0 &&
 	       take_u64(value) > step->base.end.entry;

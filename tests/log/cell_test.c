@@ -356,7 +356,7 @@ static void expect_mark_after_tears(struct memory_disk *watched, enum memory_cal
 static void a_crash_leaves_a_mark_that_was_unreadable_for_a_while(void **state)
 {
 	const struct log_tail base = {0};
-	struct log_cell cell;
+	struct log_cell cell = {0};
 	const int handle = disk->open(disk, PATH, O_RDWR | O_CREAT);
 	assert_int_equal(store_write_page(disk, handle, &base, &(struct store_mark){.position = STORE_FRAMES}, &cell),
 	                 0);

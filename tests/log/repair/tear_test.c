@@ -302,6 +302,7 @@ static void a_cut_frame_that_the_disk_brings_back_is_damage(void **state)
 		assert_int_equal(read.status, entry == 1 ? 0 : -EBADMSG);
 		assert_int_equal(read.data_size, entry == 1 ? log_under_test->damage[0].position - STORE_FRAMES : 0);
 		log_read_end(log_under_test, &read);
+		log_read_finish(&read);
 	}
 }
 
