@@ -31,17 +31,17 @@
  *  9. Such entries are committed. No message may contradict them (peers/validate.c), so they stay until their repair.
  *
  * The term and the vote
- * 10. `vote` is unreadable: probation. One slot is damaged: the other has the same value, before anybody is told it.
- *     Both are: the member does not start.
+ * 10. An unreadable `vote` causes probation. A member writes both slots before it sends its vote, so either one is
+ *     enough. If both are damaged, the member does not start.
  * 11. The disk has lost writes to `vote`. Its second page has the value too (struct log_cell). If the whole file is
  *     older, the log's terms, `stamps` or another member may show that.
  *
  * Members
  * 12. Damage hides a change of members. The state machine is then incomplete, and the member does not stand
  *     (mend_wanted).
- * 13. What is left says that it is the only voter, which needs no election. So `vote` notes that others vote too,
- *     before this member counts that entry as stored. With that note it neither leads nor answers alone
- *     (cluster_lacks_members). Older versions drop the note, so it is made again at each start.
+ * 13. The readable entries make this member the only voter, which needs no election. So a member notes in `vote` that
+ *     others vote too, before it counts their promotion as stored. With that note it neither leads nor answers alone
+ *     (cluster_lacks_members). Older versions drop the note, so each start writes it again.
  * 14. A lost end had changes of members. An election on probation needs every voter of the older configuration, and one
  *     of them has the next. If there was no other voter, 13 applies. If there was just one, this member and a promoted
  *     standby are a majority without it, so the standbys must answer too (members/ballot.c).

@@ -12,7 +12,7 @@ uint32_t crc32c(const void *data, size_t size);
 uint32_t crc32c_more(uint32_t crc, const void *data, size_t size);
 
 /* Finds the one flipped bit that changes a checksum by `syndrome` (the right one XOR the wrong one). Counts from the
- * end: 1 is the highest bit of the last byte. Returns 0 if it is none of the last `bits`. */
+ * end: 1 is the highest bit of the last byte. Returns 0 if no bit among the last `bits` fits. */
 uint32_t crc32c_find_bit(uint32_t syndrome, uint32_t bits);
 
 #endif

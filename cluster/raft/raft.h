@@ -116,7 +116,7 @@ int core_raise(struct core *core, uint64_t now_ms, uint64_t term);
 int core_resign(struct core *core, uint64_t now_ms);
 /* Whether a base is being installed. */
 bool core_installing(const struct core *core);
-/* The entry of the configuration in force; 0 if there is none. */
+/* The entry of the configuration that Raft uses, or 0 if it has no configuration. */
 uint64_t core_members_entry(const struct core *core);
 /* Whether the configuration in force is committed. */
 bool core_settled(const struct core *core);

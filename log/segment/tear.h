@@ -30,7 +30,7 @@
  * dropped frame in the segment's history. -ENOMEM, or the disk's error. Blocks. */
 int tear_judge(struct log *log, struct log_segment *segment, const struct store_mark *latest);
 /* Durably wipes all that a torn write may have left after the frames of a blank store. If the disk cannot read that,
- * the store is blank no longer. Returns the disk's other errors. */
+ * this clears the store's flag `blank`. Returns the disk's other errors. */
 int tear_wipe(struct log_disk *disk, struct log_segment *segment);
 
 #endif
