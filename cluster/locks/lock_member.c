@@ -27,20 +27,22 @@ static bool has_level(const struct cluster *cluster)
 	return catalog_level(&cluster->logs.served) >= SERVICE_LOCKS_LEVEL;
 }
 
-/* Nobody can take a lock from the only member, so its lease is always new. */
+/* Holders get the lease without its last CHECK_MS. A periodic check in that time ends their locks, since the next one
+ * would be too late, and the leader passes on such a lock as soon as it hears of it. */
 uint32_t lock_lease_op(struct service *service)
 {
-	const struct cluster *cluster = cluster_of(service);
-	const uint64_t lease_ms = cluster_timeouts_ms(cluster, LOCKS_LEASE_AT_MEMBER);
+	struct cluster *cluster = cluster_of(service);
+	struct session_member *session = &cluster->locks.member.session;
+	const uint64_t lease_ms = cluster_timeouts_ms(cluster, LOCKS_LEASE_AT_MEMBER), now_ms = cluster_now(cluster);
+	/* The only member is a majority, so it renews its own lease. That lease still counts after another has joined. */
 	if (cluster_alone(cluster))
-		return (uint32_t)lease_ms;
-	return (uint32_t)session_member_left_ms(&cluster->locks.member.session, lease_ms, cluster_now(cluster));
+		session->renewed_ms = now_ms;
+	return (uint32_t)session_member_left_ms(session, lease_ms - CHECK_MS, now_ms);
 }
 
-/* Whether this member's lease lasts until the next periodic check. */
 static bool is_leased(struct cluster *cluster)
 {
-	return cluster_alone(cluster) || lock_lease_op(&cluster->service) > CHECK_MS;
+	return lock_lease_op(&cluster->service) > 0;
 }
 
 /* ---- Claims ---- */

@@ -9,6 +9,11 @@ static void restart(size_t at)
 	several_open(&several, at);
 }
 
+static uint64_t now_ms(void)
+{
+	return cluster_now(several_cluster(&several, 0));
+}
+
 /* Lets time pass until the waiter has the lock. The holder must have heard of its loss by then. */
 static void expect_passed_on(const struct service_lock *holder, const struct service_lock *waiter)
 {
@@ -183,6 +188,27 @@ static void a_member_that_is_cut_off_tells_its_holder_before_the_lock_passes_on(
 	assert_int_equal(locked_put(1, &first, "late"), -ENOLCK);
 }
 
+/* The leader hears at once that the member has ended the lock, but a holder that is cut off from the member does not. */
+static void a_lock_whose_lease_lapses_is_safe_for_as_long_as_promised(void **state)
+{
+	for (uint64_t phase_ms = 0; phase_ms < CHECK_MS; phase_ms += 30) {
+		locked_found(3);
+		locked_take(1, &first);
+		ASK(2, &second, "k", EXCLUSIVE, .waits = true);
+		several_pass(&several, phase_ms);
+		ASK(1, &third, "other", EXCLUSIVE, .waits = true);
+		several_settle(&several);
+		several.filter = lose_answers_to_1;
+		const uint32_t lease_ms = service_locks_lease_ms(many_service(1));
+		const uint64_t safe_ms = now_ms() + lease_ms;
+		assert_in_range(lease_ms, LOCKED_LEASE_MS / 2, LOCKED_LEASE_MS);
+		expect_passed_on(&first, &second);
+		assert_true(now_ms() >= safe_ms);
+		several_finish(&several);
+		several_init(&several);
+	}
+}
+
 static void a_new_leader_waits_for_the_lease_of_the_old_one(void **state)
 {
 	locked_found(3);
@@ -315,6 +341,7 @@ int main(void)
 		several_test(a_lock_that_stays_outlasts_an_election_and_ends_after_a_lease),
 		several_test(a_change_waits_for_its_lock_to_be_resumed_and_holds_up_no_other),
 		several_test(a_member_that_is_cut_off_tells_its_holder_before_the_lock_passes_on),
+		several_test(a_lock_whose_lease_lapses_is_safe_for_as_long_as_promised),
 		several_test(a_new_leader_waits_for_the_lease_of_the_old_one),
 		several_test(a_holder_that_has_missed_its_new_grant_is_told_before_the_lock_passes_on),
 		several_test(a_lock_ends_when_its_member_is_removed),
