@@ -127,6 +127,9 @@ int job_plan_trim(struct log *log, struct log_job **job)
 	            !log->scrubbed.head_unreadable;
 	if (!goes && log->first_offset == log->kept_first_offset)
 		return 0;
+	/* A log that has never had room for a second segment has no file LOG_BASE yet. Creating that needs room too, so
+	 * it is a job of its own, which may be tried again. */
+	goes = goes && log->base.generation > 0;
 	struct log_job *made = job_create(log, JOB_TRIM);
 	if (made == NULL)
 		return -ENOMEM;
@@ -212,6 +215,8 @@ void job_end_trim(struct log *log, struct log_job *job)
 		/* Entries of terms and configurations below the base are not asked for any more; they are few and
 		 * stay. */
 	}
+	if (job->cell.generation == 0 && log_lacks(job->error.code))
+		return;
 	if (job->error.code != 0) {
 		/* Whether the base is on the disk is not known: nothing more can be trimmed by this process. */
 		log->failure = job->error;
@@ -219,7 +224,7 @@ void job_end_trim(struct log *log, struct log_job *job)
 	}
 	log->kept_first_offset = job->first_offset;
 	/* What was freed may have gone to the reserve: the next segment that is prepared tells. */
-	log->no_space = log->no_space && reserve_kept(log);
+	log->no_space = log->no_space && (segment == NULL || reserve_kept(log));
 	log->prepared = log->prepared || job->recycle;
 	log->prepared_bare = log->prepared_bare && !job->recycle;
 }

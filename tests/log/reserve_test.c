@@ -230,6 +230,32 @@ static void a_disk_that_is_nearly_full_refuses_the_next_segment(void **state)
 	stage_end(&stage);
 }
 
+static void a_first_trim_without_any_room_waits_for_some(void **state)
+{
+	struct stage stage;
+	struct clog_error err = {0};
+	struct log_stat stat;
+	stage_begin(&stage);
+	stage.space = 0;
+	script_fill(stage.log, &stage.model, &stage.dice, 1, 500);
+	assert_int_equal(chores(stage.log), -ENOSPC);
+	append_until_full(&stage);
+	memory_disk_set_room(stage.memory, 0);
+	assert_int_equal(log_trim(stage.log, 1, &err), 0);
+	log_chore_retry(stage.log);
+	assert_int_equal(chores(stage.log), -ENOSPC);
+	assert_int_equal(log_failure(stage.log, NULL), 0);
+	memory_disk_set_room(stage.memory, UINT64_MAX);
+	stage.space = UINT64_MAX;
+	log_chore_retry(stage.log);
+	assert_int_equal(chores(stage.log), 0);
+	log_close(stage.log);
+	stage.log = open_log(&stage, false);
+	log_stat(stage.log, &stat);
+	assert_int_equal(stat.first_offset, 1);
+	stage_end(&stage);
+}
+
 static void a_reserve_larger_than_the_disk_is_a_full_disk(void **state)
 {
 	static const uint64_t spaces[] = {0, 1, LOG_SEGMENT_SIZE_MIN, RESERVE, RESERVE + LOG_SEGMENT_SIZE_MIN - 1};
@@ -360,6 +386,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(a_disk_that_is_nearly_full_refuses_the_next_segment),
+		cmocka_unit_test(a_first_trim_without_any_room_waits_for_some),
 		cmocka_unit_test(a_reserve_larger_than_the_disk_is_a_full_disk),
 		cmocka_unit_test(trimming_goes_on_and_makes_room),
 		cmocka_unit_test(a_disk_that_cannot_say_its_room_is_an_error_of_the_chore),
