@@ -445,7 +445,7 @@ void check_read(struct node *node, const struct service_read *read, int status, 
 		break;
 	case -ETIMEDOUT:
 		/* After a restart it may lack records whose trim it has not applied again yet. */
-		right = at >= floor || (sim->many && (may_be_trimmed(check, read) || schedule_damaged(node)));
+		right = at >= floor || (sim->many && (may_be_trimmed(check, read) || excuses_read_waited(node)));
 		break;
 	case -ESTALE:
 		right = may_be_trimmed(check, read) || check_lags(sim);

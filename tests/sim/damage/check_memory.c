@@ -27,12 +27,24 @@ static void check_entries_kept(struct node *node)
 		node->kept = last;
 }
 
+/* The last committed entry in the member's log. An old copy may end with entries that a leader has replaced since. */
+static uint64_t last_committed(const struct node *node)
+{
+	const struct log *log = look_log(node->cluster);
+	struct log_tail base;
+	log_base(log, &base);
+	uint64_t last = MIN(node->kept, log_durable(log));
+	while (node->copied && last > base.entry && log_term(log, last) != node->sim->check.entries[last].term)
+		last--;
+	return last;
+}
+
 static void check_members_known(struct node *node)
 {
 	struct sim *sim = node->sim;
 	const uint64_t in_raft = look_raft_members(node->cluster),
 		       in_state = look_machine(node->cluster)->members.entry;
-	const uint64_t last = MIN(node->kept, log_durable(look_log(node->cluster)));
+	const uint64_t last = last_committed(node);
 	const uint64_t committed = last == 0 ? 0 : sim->check.entries[last].members_entry;
 	if (in_raft < committed && (look_leads(node->cluster) || look_stands(node->cluster)))
 		world_break(&sim->world,

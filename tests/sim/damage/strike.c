@@ -9,6 +9,7 @@
 #include <string.h>
 #include <sys/param.h>
 
+#include "log/repair/scrub_job.h"
 #include "log/segment/near.h"
 #include "tests/sim/sim.h"
 
@@ -269,7 +270,9 @@ static bool strike_metadata(const struct store *store)
 		return false;
 	world_trace(world, "%s: %s in %s at %zu", node->name, harm_names[harm], path, at);
 	memory_disk_poke(node->memory, path, at, bytes, size);
-	node->mixed = harm != FLIP;
+	/* Only the scrub repairs a slot of the base, so an earlier flip may still be in the other one. */
+	node->mixed = harm != FLIP ||
+	              (strstr(path, "/base") != NULL && cell_scrub(memory_disk_door(node->memory), NULL, path) == 0);
 	return true;
 }
 

@@ -172,6 +172,12 @@ bool excuses_harmed(const struct node *node)
 	return excuses_unreadable(node) || since(&of(node)->harmed, ago(node->sim, EXCUSES_STALE_US));
 }
 
+bool excuses_read_waited(const struct node *node)
+{
+	const uint64_t began_us = ago(node->sim, node->sim->deadline_ms * (uint64_t)WORLD_MS + WORLD_SECOND);
+	return schedule_damaged(node) || node->whole_us > began_us;
+}
+
 void excuses_meets_outage(const struct node *node)
 {
 	note(node->sim, &of(node)->blind, true);

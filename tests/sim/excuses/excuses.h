@@ -145,6 +145,9 @@ bool excuses_hidden(const struct sim *sim);
 /* Whether a read may fail at the member; and whether the member may report damage. */
 bool excuses_unreadable(const struct node *node);
 bool excuses_harmed(const struct node *node);
+/* Whether the member was damaged when a read began that times out now. operate/disks.md: until the repair, "reads
+ * fail". */
+bool excuses_read_waited(const struct node *node);
 /* Whether a leader has met unreadable records since then; or had when it proposed the entry being judged. */
 bool excuses_blind_since(const struct sim *sim, uint64_t us);
 bool excuses_blind(const struct sim *sim);

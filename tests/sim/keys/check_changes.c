@@ -191,9 +191,11 @@ static bool well_refused(const struct keys_change *call, const struct check_log 
 	case -EIO:
 		return excuses_unreadable(node);
 	case -EDQUOT:
+		/* Only a compacted log takes a removal at its cap, and damage may hide that setting until its repair.
+		 * guide/guarantees.md: such a member "goes on serving what it has". */
 		return space_may_refuse(node, id, call->sent_us) &&
 		       (call->change.action != SERVICE_KEY_REMOVE || keys_was_off(log, look_applied(node->cluster)) ||
-		        keys_was_off(log, call->since));
+		        keys_was_off(log, call->since) || (schedule_damaged(node) && look_logs_lost(node->cluster)));
 	case -ERANGE: /* the new record has kept the old one's due time, which an age would overtake */
 		return (call->change.action == SERVICE_KEY_APPEND || call->change.action == SERVICE_KEY_RENAME) &&
 		       features_on(node->sim, FEATURE_DUE) && excuses_rule_since(node, id, EXCUSES_AGE, call->sent_us);

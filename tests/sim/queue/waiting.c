@@ -74,6 +74,12 @@ static bool may_be_done(const struct call *call, const struct check_reader *read
 	       excuses_trimmed(call->node->sim, reader->log, offset);
 }
 
+/* The jobs that a call concerns. They are one case, or a single call about many jobs could outweigh all others. */
+struct concerned {
+	bool any;
+	bool judged; /* at least one of them has no excuse */
+};
+
 /* ---- Listings ---- */
 
 /* A leader lists what it has proposed, too. */
@@ -112,8 +118,7 @@ static bool must_be_listed(const struct call *call, const struct check_reader *r
 {
 	return is_unchanged(call, reader, offset) &&
 	       (reader->jobs[offset].failures > 0 ||
-	        (call->command.kind == SERVICE_FIND_WAITING && reader->jobs[offset].slip.entry != 0)) &&
-	       shares_judge(call->node->sim, SHARE_LISTED, may_be_done(call, reader, offset));
+	        (call->command.kind == SERVICE_FIND_WAITING && reader->jobs[offset].slip.entry != 0));
 }
 
 static void check_listing(const struct call *call)
@@ -123,14 +128,19 @@ static void check_listing(const struct call *call)
 	struct check_reader *reader = &sim->check.readers[command->reader];
 	const struct service_failing *row = call->rows, *end = row + command->failing_count;
 	const char *why = NULL;
+	struct concerned waiting = {0};
 	uint64_t offset = command->failing_from;
 	for (; why == NULL && offset < sim->check.logs[reader->log].next_offset; offset++) {
 		const bool must = must_be_listed(call, reader, offset);
+		const bool judged = must && !may_be_done(call, reader, offset);
+		waiting = (struct concerned){waiting.any || must, waiting.judged || judged};
 		if (row < end && row->offset == offset)
 			why = why_wrong_row(call, reader, row++);
-		else if (must)
+		else if (judged)
 			why = "nowhere, although it waits";
 	}
+	if (waiting.any)
+		shares_judge(sim, SHARE_LISTED, !waiting.judged);
 	if (why != NULL)
 		world_break(&sim->world, "%s lists record %" PRIu64 " of reader %u %s", call->node->name, offset - 1,
 		            command->reader, why);
@@ -188,14 +198,9 @@ static bool is_spent(const struct check_job *job, uint32_t attempts)
 	return attempts != 0 && (job->failed >= attempts || job->given_up);
 }
 
-/* The jobs that a wake concerns. They are one case, or a single wake of all jobs could outweigh all others. */
-struct woken {
-	bool any;
-	bool excused; /* one of them passes only by an excuse */
-};
-
 /* Whether the job's slip still has it wait for far longer than clocks differ. */
-static bool sleeps_on(const struct call *call, const struct check_reader *reader, uint64_t offset, struct woken *woken)
+static bool sleeps_on(const struct call *call, const struct check_reader *reader, uint64_t offset,
+                      struct concerned *woken)
 {
 	struct sim *sim = call->node->sim;
 	if (offset < check_first_open(sim, reader) || offset >= reader->job_count || reader->jobs[offset].acknowledged)
@@ -211,7 +216,7 @@ static bool sleeps_on(const struct call *call, const struct check_reader *reader
 	                     (reader->delivery_entry > call->since && is_spent(job, reader->proposed_attempts));
 	const bool sleeps = is_unchanged(call, reader, offset) && !agenda_is_woken(reader, slip) &&
 	                    slip->time_ns > times_leader_ns(sim, call->sent_us) + 3 * SECOND_NS;
-	*woken = (struct woken){true, woken->excused || (sleeps && excused)};
+	*woken = (struct concerned){true, woken->judged || !excused};
 	return sleeps && !excused;
 }
 
@@ -221,14 +226,14 @@ static void check_wake(const struct call *call)
 	const struct service_command *command = &call->command;
 	const struct check_reader *reader = &sim->check.readers[command->reader];
 	const bool all = command->offset == SERVICE_WAKE_ALL;
-	struct woken woken = {0};
+	struct concerned woken = {0};
 	for (uint64_t at = all ? 0 : command->offset; at < (all ? reader->job_count : command->offset + 1); at++)
 		if (sleeps_on(call, reader, at, &woken))
 			world_break(&sim->world,
 			            "%s confirms a wake of record %" PRIu64 " of reader %u, which still waits",
 			            call->node->name, at, command->reader);
 	if (woken.any)
-		shares_judge(sim, SHARE_WAKE, woken.excused);
+		shares_judge(sim, SHARE_WAKE, !woken.judged);
 	sim->counts.events[all ? SIM_WOKEN_ALL : SIM_WOKEN] += command->woken_count > 0;
 	pairs_use(sim, reader->log, FEATURE_WAKE);
 }
