@@ -54,9 +54,10 @@ static int look(struct folder *folder)
 {
 	char path[PATH_MAX];
 	int rc = log_disk_path(path, folder->data, "log", folder->err);
-	/* Ignore errors here: log_open reports any problem with the log's folder. */
-	if (rc == 0)
-		folder->disk->list(folder->disk, path, keep_last_store, folder);
+	const int listed = rc == 0 ? folder->disk->list(folder->disk, path, keep_last_store, folder) : 0;
+	/* The last store may be the only sign of a copy, and a later listing might succeed. */
+	if (listed != 0 && listed != -ENOENT)
+		rc = clog_error_set(folder->err, listed, "%s: %s", path, strerror(-listed));
 	if (rc == 0 && folder->store[0] != '\0')
 		rc = stamps_of(folder, folder->store, &folder->last_store);
 	if (rc == 0)

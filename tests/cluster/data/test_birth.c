@@ -106,6 +106,23 @@ static void a_vote_from_before_the_last_start_is_a_copy(void **state)
 	assert_true(is_copied());
 }
 
+static int failing_list(struct log_disk *door, const char *path, int (*cb)(const char *name, void *arg), void *arg)
+{
+	return -EIO;
+}
+
+static void a_folder_that_cannot_be_listed_is_not_taken_for_the_original(void **state)
+{
+	bool copied;
+	found();
+	const struct log_disk before = *disk;
+	files[STORE].changed_ns = LATER_NS;
+	disk->list = failing_list;
+	assert_int_equal(birth_check(disk, data, &copied, NULL), -EIO);
+	disk->list = before.list;
+	assert_true(is_copied());
+}
+
 static void a_filesystem_without_times_has_no_copies(void **state)
 {
 	found();
@@ -120,6 +137,7 @@ int main(void)
 		several_test(an_earlier_change_of_owner_hides_no_copy),
 		several_test(a_copy_stays_one_until_that_is_noted),
 		several_test(a_vote_from_before_the_last_start_is_a_copy),
+		several_test(a_folder_that_cannot_be_listed_is_not_taken_for_the_original),
 		several_test(a_filesystem_without_times_has_no_copies),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
