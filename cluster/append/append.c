@@ -27,6 +27,7 @@ struct load {
 	uint32_t count;
 	uint32_t level; /* that it has to wait for, or 0 */
 	struct service_dues dues;
+	bool overtaken; /* as in enum batch_overtaken */
 };
 
 static struct load load_of(const struct cluster *cluster, const struct service_append *append,
@@ -108,7 +109,8 @@ static struct batch *open_batch(struct cluster *cluster, const struct service_ap
 	if (batch != NULL && is_open(batch) &&
 	    (batch->append_count == 0 ||
 	     (plain && batch->patience == append->patience && append->deadline < batch->deadline + JOINED_MS &&
-	      batch->level == load->level && batch_payload(batch) < CLUSTER_BATCH_SIZE &&
+	      batch->level == load->level && batch->overtaken == BATCH_IN_TIME && !load->overtaken &&
+	      batch_payload(batch) < CLUSTER_BATCH_SIZE &&
 	      batch->run_count < (batch_has_parts(batch) ? BATCH_PARTS_MAX : PLACE_RUNS_MAX) &&
 	      fits_with_runs(batch, append, load) && !mixes_removals(cluster, batch, load))))
 		return batch;
@@ -139,9 +141,9 @@ static int refused(int status)
 }
 
 /* An append that may be a repetition is for the leader to judge: the first one may have been appended. That is not so
- * before the cluster has its level, which a refused append should not raise. */
+ * before the cluster has its level, which a refused append should not raise. Sets load->overtaken. */
 static int judge(struct cluster *cluster, const struct service_append *append, const struct catalog_row *row,
-                 const struct load *load)
+                 struct load *load)
 {
 	const bool is_new = append->session == 0 && append->producer.id == 0 && append->id == NULL;
 	if (append->id != NULL && level_lacks(cluster, SERVICE_IDS_LEVEL) && members_id_window_ms(cluster) == 0)
@@ -152,7 +154,8 @@ static int judge(struct cluster *cluster, const struct service_append *append, c
 		return 0;
 	struct service_log log;
 	served_log(cluster, append->log, &log); /* the default log may have no row yet */
-	return due_is_overtaken(&cluster->logs.served, &log, load->dues) ? -ERANGE : 0;
+	load->overtaken = due_is_overtaken(&cluster->logs.served, &log, load->dues);
+	return load->overtaken && is_new ? -ERANGE : 0;
 }
 
 void append_init(struct cluster *cluster)
@@ -178,7 +181,7 @@ int append_op(struct service *service, struct service_append *append, const stru
 		return refused(served_absence(cluster, append->log));
 	if (row != NULL && row->log.compact && !service_batch_has_keys(records))
 		return refused(-ENODATA);
-	const struct load load = load_of(cluster, append, records);
+	struct load load = load_of(cluster, append, records);
 	int rc = judge(cluster, append, row, &load);
 	if (rc != 0)
 		return refused(rc);
@@ -211,6 +214,7 @@ int append_op(struct service *service, struct service_append *append, const stru
 	if (batch->append_count == 0) {
 		begin_batch(cluster, batch, append);
 		batch->level = load.level;
+		batch->overtaken = load.overtaken ? BATCH_OVERTAKEN : BATCH_IN_TIME;
 	}
 	*batch->last = append;
 	batch->last = &append->next;

@@ -133,8 +133,9 @@ bool forward_result(struct cluster *cluster, const struct message_result *result
 
 /* Whether the cluster's level, as far as this member knows, is below the given one. */
 bool level_lacks(const struct cluster *cluster, uint32_t level);
-/* Whether a batch needs a higher cluster level. If so, asks the leader to raise it; a refusal fails the batch. */
-bool level_awaited(struct cluster *cluster, const struct batch *batch);
+/* Whether a batch needs a higher cluster level. If so, asks the leader to raise it; a refusal fails the batch. For an
+ * overtaken batch it only catches up with the leader, and fails the batch with -ERANGE if the level is still low. */
+bool level_awaited(struct cluster *cluster, struct batch *batch);
 
 /* ---- due.c ---- */
 

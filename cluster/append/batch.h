@@ -46,6 +46,14 @@ enum batch_state {
 	BATCH_STATES
 };
 
+/* A batch whose due times the retention would overtake must not raise the cluster's level. But if the cluster has that
+ * level already, unknown to this member, the batch may repeat one that was appended (level.c). */
+enum batch_overtaken {
+	BATCH_IN_TIME,   /* That does not apply. */
+	BATCH_OVERTAKEN, /* It waits for this member to catch up with the leader. */
+	BATCH_ASKING,    /* It is refused if the level is still too low after the running request. */
+};
+
 #define BATCH_PARTS_MAX LOG_SESSIONS_MAX   /* parts in a batch, and those with ids in a frame */
 #define PART_REPEATED (UINT64_C(1) << 62) /* is added to the offset of a part whose id an earlier append has used */
 
@@ -76,6 +84,7 @@ struct batch {
 
 	/* The conditions under which the batch may be appended. */
 	uint32_t level;                          /* the cluster level that it needs before it is sent; 0: any */
+	enum batch_overtaken overtaken;          /* unless BATCH_IN_TIME, it does not raise that level */
 	uint64_t expected;                       /* the offset that its first record must get, or SERVICE_ANYWHERE */
 	bool by_key;                             /* instead, its keys must be unchanged from `expected` on */
 	uint64_t locks[SERVICE_APPEND_LOCKS];    /* tokens of the locks that must be held; 0: none */

@@ -258,6 +258,23 @@ static void a_shorter_retention_refuses_new_batches_and_still_answers_repeated_o
 	assert_int_equal(many_log(0, 0).next_offset, 2 * 3);
 }
 
+static void a_member_that_has_missed_the_new_level_does_not_refuse_a_repeated_batch(void **state)
+{
+	struct sent sent;
+	several_found(&several, 3);
+	const struct service_session session = {(uint64_t)MANY(0, OPEN_SESSION, .session_key = 7), 7};
+	assert_int_equal(MANY(0, RETAIN, .retain.time_ns = HOUR_NS), 0);
+	several_agree(&several);
+	several_isolate(&several, 2, true);
+	assert_int_equal(MANY(0, RETAIN, .retain.time_ns = 48 * HOUR_NS), 0);
+	send_header(0, &sent, TO(0, .session = &session, .sequence = 1), SERVICE_DUE_HEADER, "1d");
+	assert_int_equal(outcome(&sent), 0);
+	send_header(2, &sent, TO(0, .session = &session, .sequence = 1), SERVICE_DUE_HEADER, "1d");
+	several_isolate(&several, 2, false);
+	assert_int_equal(outcome(&sent), 0);
+	assert_int_equal(many_log(2, 0).next_offset, 3);
+}
+
 static void a_refused_producer_neither_flags_its_log_nor_stops_its_neighbours(void **state)
 {
 	struct sent sent[3];
@@ -315,6 +332,7 @@ int main(void)
 		several_test(a_time_beyond_the_retention_needs_a_reader_that_keeps),
 		several_test(workers_and_waiting_jobs_show_which_reader_must_keep),
 		several_test(a_shorter_retention_refuses_new_batches_and_still_answers_repeated_ones),
+		several_test(a_member_that_has_missed_the_new_level_does_not_refuse_a_repeated_batch),
 		several_test(a_refused_producer_neither_flags_its_log_nor_stops_its_neighbours),
 		several_test(dead_letters_and_redriven_records_lose_the_header),
 	};
