@@ -58,6 +58,7 @@ static struct check_append *add(struct sim *sim, struct node *node, uint32_t log
 	                                .floor = check->logs[log].acknowledged,
 	                                .sure = sim->schedule.mild && check_has_log(node),
 	                                .sent_us = world->now_us,
+	                                .lone_term = look_alone(node->cluster) ? look_term(node->cluster) : 0,
 	                                .deadline_us = node_now_us(node) + sim->deadline_ms * (uint64_t)WORLD_MS -
 	                                               node->paused_us};
 	check->appends[check->append_count++] = append;

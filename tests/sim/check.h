@@ -52,6 +52,7 @@ struct check_append {
 	uint64_t sent_us;
 	uint64_t deadline_us;    /* but for what the process is paused */
 	bool patient;            /* it has no deadline */
+	uint64_t lone_term;      /* its member's term, if that was the only member; else 0 */
 	bool attributed;         /* some of its records have attributes */
 	unsigned key_count;      /* its records have one of so many keys; 0: none */
 	struct service_due due_time; /* of some of its records; ns 0: none */

@@ -204,13 +204,15 @@ static void refused(struct check_append *append, int status)
 		            status);
 }
 
-/* Whether an append without a deadline may fail for another reason than its content. */
+/* Whether an append without a deadline may fail for another reason than its content. reference/consistency.md: "The
+ * only member of a cluster uses no session for its own mount". */
 static bool may_give_up(const struct check_append *append)
 {
 	struct service_state state;
 	service_state(append->node->service, &state);
 	return append->node->stopping || state.removed || is_broken(append) ||
 	       client_sees(append->node, append->log).id != append->log ||
+	       (append->lone_term != 0 && append->lone_term != look_term(append->node->cluster)) ||
 	       (append->session.id != 0 ? may_have_ended(append)
 	                                : excuses_evicted_since(append->node, append->sent_us));
 }

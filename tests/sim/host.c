@@ -5,6 +5,7 @@
 #include <sys/param.h>
 
 #include "log/writing/job.h"
+#include "tests/sim/look.h"
 #include "tests/sim/sim.h"
 
 #define HUNG_LOOK_US (500 * (uint64_t)WORLD_MS) /* between two looks whether a disk is back */
@@ -212,7 +213,9 @@ static void host_run_chore(struct cluster_host *door, struct log_job *job)
 
 bool host_rewrites(const struct node *node)
 {
-	return node->chore != NULL && (node->chore->kind == JOB_MEND || node->chore->kind == JOB_ARCHIVE);
+	const struct log_job *chore = node->chore;
+	return look_installs(node->cluster) || (node->write != NULL && node->write->kind == JOB_TRUNCATE) ||
+	       (chore != NULL && (chore->kind == JOB_MEND || chore->kind == JOB_ARCHIVE || chore->kind == JOB_TRIM));
 }
 
 static void fire_read(void *arg, uint64_t token)

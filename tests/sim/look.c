@@ -18,6 +18,11 @@ bool look_leads(const struct cluster *cluster)
 	return cluster->started && core_role(cluster->core) == CORE_LEADER;
 }
 
+bool look_alone(const struct cluster *cluster)
+{
+	return cluster_alone(cluster);
+}
+
 bool look_stands(const struct cluster *cluster)
 {
 	return cluster->started && core_role(cluster->core) == CORE_CANDIDATE;

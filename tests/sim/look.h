@@ -14,6 +14,8 @@ struct log *look_log(const struct cluster *cluster);
 /* Empties its cache of decompressed blocks, which would hide damage on the disk. */
 void look_drop_unpacked(const struct cluster *cluster);
 bool look_leads(const struct cluster *cluster);
+/* Whether it is the only member. */
+bool look_alone(const struct cluster *cluster);
 /* Whether it asks for votes. */
 bool look_stands(const struct cluster *cluster);
 /* Whether it may have forgotten what it had. */

@@ -149,7 +149,8 @@ void host_tell_broker(struct node *node);
 /* Brings back all that is out with other threads; or only the reads. */
 void host_drain(struct node *node);
 void host_drain_reads(struct node *node);
-/* Whether a repair or a pack is being written. Until its sync, reads say nothing about the bytes on the disk. */
+/* Whether a repair or a pack is being written, or entries are being deleted. Until that is synced, reads say nothing
+ * about the bytes on the disk. */
 bool host_rewrites(const struct node *node);
 /* A message has come; it is borrowed. */
 void host_receive(struct node *node, const struct message *message);

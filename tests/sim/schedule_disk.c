@@ -1,5 +1,6 @@
 #include <inttypes.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "tests/sim/look.h"
 #include "tests/sim/schedule.h"
@@ -165,13 +166,14 @@ void schedule_replace(struct sim *sim)
 
 /* ---- Looking after ---- */
 
-/* A repair whose sync has failed can be read, but is not durable. The log still lists that damage. */
+/* A repair whose sync has failed can be read, but is not durable. The log still lists that damage, like that of
+ * entries which are not committed yet. */
 static bool awaits_repair(const struct node *node)
 {
 	const struct log *log = look_log(node->cluster);
 	struct log_stat stat;
 	log_stat(log, &stat);
-	for (uint64_t entry = stat.first_entry; entry <= node->checked; entry++)
+	for (uint64_t entry = stat.first_entry; entry <= MAX(node->checked, log_durable(log)); entry++)
 		if (log_is_damaged(log, entry))
 			return true;
 	return false;

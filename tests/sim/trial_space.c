@@ -3,6 +3,7 @@
  * reader that starts only then, and for workers that meet poison records. trial.c sees to it that appends go on. */
 #include <errno.h>
 #include <inttypes.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "tests/service/say_ok.h"
@@ -14,6 +15,8 @@
 #define REFUSALS 5u         /* in a row: the disks are full */
 #define AGAIN_TICKS 10u     /* until a command is given again */
 #define DISK_SEGMENTS_MIN 7u /* two, the reserve and overflow store of four, and one that stays free */
+#define CELLS_SIZE 12288u    /* bytes of `vote`, `identity` and the other small files */
+#define STATES 3u            /* the checkpoint, the last index, and its spare copy */
 #define RECORD_OVERHEAD 32u  /* bytes in a pack, about */
 
 /* Gives the command, now and then, unless it is done. Returns `done`. */
@@ -270,12 +273,20 @@ static bool trim_dead_letters(struct sim *sim)
 	             (struct service_command){.kind = SERVICE_TRIM, .offset = log->next_offset});
 }
 
-/* A member needs room for its live records, besides two segments, the reserve and what it leaves free (log/space.h).
- * The smaller disk may have less: if somebody took its last bytes, or if its reserve was not whole when it got its
- * limit. Then the member is right to stay full, so that disk grows to this size and no further. */
+static uint64_t metadata_size(const struct sim *sim)
+{
+	void *code = world_allocate(NULL, MACHINE_SIZE_MAX);
+	const size_t size = machine_encode(&sim->check.machine, code);
+	free(code);
+	return CELLS_SIZE + STATES * size;
+}
+
+/* A member needs room for its live records and metadata, besides two segments, the reserve and what it leaves free
+ * (log/space.h). The smaller disk may have less: if somebody took its last bytes, or if its reserve was not whole when
+ * it got its limit. Then the member is right to stay full, so that disk grows to this size and no further. */
 static bool grow_small_disks(struct sim *sim)
 {
-	uint64_t needed = DISK_SEGMENTS_MIN * (uint64_t)sim->segment_size;
+	uint64_t needed = DISK_SEGMENTS_MIN * (uint64_t)sim->segment_size + metadata_size(sim);
 	for (uint32_t id = 0; id < sim->check.log_count; id++) {
 		const struct check_log *log = &sim->check.logs[id];
 		for (uint64_t at = log->first_offset; at < log->next_offset; at++)

@@ -211,7 +211,8 @@ static int look_at_file(const char *name, void *arg)
 
 static bool is_cell(const unsigned char *bytes, size_t size)
 {
-	return size >= LOG_CELL_SIZE && memcmp(bytes, "CELL", 4) == 0;
+	return size >= LOG_CELL_SIZE &&
+	       (memcmp(bytes, "CELL", 4) == 0 || memcmp(bytes + LOG_CELL_SLOT_SIZE, "CELL", 4) == 0);
 }
 
 /* How many of the file's first bytes may rot. A cell bears the loss of one slot only while the other is not being
