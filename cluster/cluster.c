@@ -81,6 +81,9 @@ void cluster_retry_barrier(struct cluster *cluster)
 
 static void begin_leading(struct cluster *cluster)
 {
+	/* Only a leader hears of full disks, so what this member knows of them is from an earlier term. */
+	for (size_t i = 0; i < cluster->peers.count; i++)
+		cluster->peers.all[i].full = false;
 	probation_leads(cluster);
 	propose_barrier(cluster);
 	/* That a cluster of one leads itself is no news. */

@@ -132,6 +132,28 @@ static void a_former_leader_does_not_go_on_reporting_the_disks_of_others(void **
 	assert_false(is_full(0));
 }
 
+static void a_leader_forgets_the_full_disks_of_its_earlier_term(void **state)
+{
+	struct sent sent = {0}, later = {0};
+	several_found_warm(&several, 3);
+	set_room(1, 10 << 20);
+	several_fill(&several, 0, 20, BRIM_SIZE);
+	several_pass(&several, 3000);
+	assert_true(is_full(1));
+	several_elect(&several, 2);
+	set_room(1, UINT64_MAX);
+	several_agree(&several);
+	several_kill(&several, 1);
+	several_elect(&several, 0);
+	several.stalled[2] = true;
+	member_send_text(several_member(&several, 0), &sent, "x");
+	several_pass(&several, 5000);
+	member_send_text(several_member(&several, 0), &later, "y");
+	several_pass(&several, 1000);
+	several.stalled[2] = false;
+	assert_int_equal(several_answer(&several, &later), 0);
+}
+
 static void a_member_alone_without_room_refuses_appends_and_takes_a_trim(void **state)
 {
 	struct told told = {.command = {.kind = SERVICE_TRIM}};
@@ -287,6 +309,7 @@ int main(void)
 		several_test(a_full_disk_and_a_hung_one_of_three_refuse_appends),
 		several_test(a_majority_of_full_disks_refuses_appends_and_reads_go_on),
 		several_test(a_former_leader_does_not_go_on_reporting_the_disks_of_others),
+		several_test(a_leader_forgets_the_full_disks_of_its_earlier_term),
 		several_test(a_member_alone_without_room_refuses_appends_and_takes_a_trim),
 		several_test(a_full_disk_takes_a_setting_of_any_size_and_then_trims),
 		several_test(a_majority_of_full_disks_takes_so_many_bytes_of_settings),
