@@ -315,8 +315,9 @@ bool check_reclaimed(const struct node *node)
 }
 
 /* Moves a read's offset past the records that it gets. False when it gets none. With `tells` the log notes damage. */
-static bool read_on(struct log *log, struct log_read *read, bool tells)
+static bool read_on(struct node *node, struct log_read *read, bool tells)
 {
+	struct log *log = look_log(node->cluster);
 	struct log_record record;
 	const void *data;
 	if (log_read_begin(log, read) != 0)
@@ -325,7 +326,8 @@ static bool read_on(struct log *log, struct log_read *read, bool tells)
 	const bool good = read->status == 0;
 	read->status = tells ? read->status : 0;
 	read->unreadable = tells && read->unreadable;
-	log_read_end(log, read);
+	if (log_read_end(log, read) != 0)
+		look_tell_failed_read(node->cluster, read);
 	for (uint32_t at = 0; good && log_read_next(read, &at, &record, &data);)
 		read->offset++;
 	return good;
@@ -347,7 +349,7 @@ bool check_unreadable(struct node *node, struct service_read *found)
 		const bool tells = check_is_internal(&check->logs[id]) && node->sim->schedule.calm &&
 		                   node->door.scrub_ms == 0;
 		while (good && read.offset < shown.next_offset)
-			good = read_on(look_log(node->cluster), &read, tells);
+			good = read_on(node, &read, tells);
 	}
 	*found = (struct service_read){.kind = SERVICE_RANGE, .log = read.log, .offset = read.offset};
 	const struct check_log *log = &check->logs[read.log];
@@ -361,7 +363,7 @@ bool check_unreadable(struct node *node, struct service_read *found)
 	if (found->kept && node->sim->schedule.calm && node->door.scrub_ms == 0) {
 		const struct service_log owner = look_served(node->cluster, found->log);
 		if (found->offset < service_log_start(&owner))
-			read_on(look_log(node->cluster), &read, true);
+			read_on(node, &read, true);
 	}
 	log_read_finish(&read);
 	node->waits.checker_reads = false;

@@ -142,6 +142,7 @@ bool sim_live(const struct sim_options *options, struct sim_counts *counts, stru
 	*broken_us = sim->world.now_us;
 	*hash = sim->world.hash;
 	end(sim);
+	shares_weigh(&sim->counts.shares);
 	sim_add(counts, &sim->counts);
 	free(sim);
 	return broken->code == 0;

@@ -171,6 +171,11 @@ int64_t look_clock_skew_ms(const struct cluster *cluster)
 	return cluster->clock.skew_ms;
 }
 
+void look_tell_failed_read(struct cluster *cluster, const struct log_read *read)
+{
+	disk_read_failed(cluster, read, read->status);
+}
+
 void look_drop_unpacked(const struct cluster *cluster)
 {
 	unpacked_finish(&cluster->log->archive.unpacked);

@@ -13,6 +13,8 @@ struct cluster;
 struct log *look_log(const struct cluster *cluster);
 /* Empties its cache of decompressed blocks, which would hide damage on the disk. */
 void look_drop_unpacked(const struct cluster *cluster);
+/* Tells it of a read of its log that has failed, as if that had been its own. */
+void look_tell_failed_read(struct cluster *cluster, const struct log_read *read);
 bool look_leads(const struct cluster *cluster);
 /* Whether it is the only member. */
 bool look_alone(const struct cluster *cluster);

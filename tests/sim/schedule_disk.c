@@ -190,9 +190,9 @@ static void look_after(struct node *node)
 	struct sim *sim = node->sim;
 	if (node->copied && node_up(node) && !look_probation_saved(node->cluster))
 		node->copied = false;
-	/* A full member writes nothing that would end it, so it outlives the failure of its disk: an operator restarts it. */
+	/* A member outlives the failure of its disk if it is full, or if only chores fail: an operator restarts it. */
 	if (sim->schedule.calm && node_up(node) && faulty_disk_fired(node->faulty) &&
-	    strcmp(trial_health(node), "full") == 0)
+	    (strcmp(trial_health(node), "full") == 0 || schedule_flawed(node)))
 		node_die(node, NODE_KILLED);
 	/* What was lost is there again, and replayed: the next damage may come. */
 	if (schedule_damaged(node) && !node->copied && node_up(node) && check_votes(node) && !host_rewrites(node) &&

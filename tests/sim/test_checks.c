@@ -149,6 +149,10 @@ static void each_check_must_judge_nine_cases_in_ten(void **state)
 	assert_int_equal(report(&total, &text), 1);
 	assert_non_null(strstr(text, "89.9 %       2001  a confirmed wake is stored: judged too rarely\n"));
 	free(text);
+	shares_weigh(&sim.counts.shares);
+	assert_int_equal(report(&sim.counts, &text), 1);
+	assert_non_null(strstr(text, "89.9 %         32  a confirmed wake is stored: judged too rarely\n"));
+	free(text);
 }
 
 /* Whether the checker accepts an entry in which a pass of that log drops a job. Log 1 was urged up to entry 5. */

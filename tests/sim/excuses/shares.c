@@ -14,6 +14,16 @@ bool shares_judge(struct sim *sim, enum share share, bool excused)
 	return !excused;
 }
 
+void shares_weigh(struct shares *life)
+{
+	for (unsigned i = 0; i < SHARE_COUNT; i++) {
+		if (life->cases[i] <= SHARES_LIFE_MAX)
+			continue;
+		life->judged[i] = life->judged[i] * SHARES_LIFE_MAX / life->cases[i];
+		life->cases[i] = SHARES_LIFE_MAX;
+	}
+}
+
 void shares_add(struct shares *total, const struct shares *shares)
 {
 	for (unsigned i = 0; i < SHARE_COUNT; i++) {
@@ -28,11 +38,12 @@ unsigned shares_report(const struct shares *shares, FILE *file)
 	(void)fprintf(file, "  judged   of cases  check\n");
 	for (unsigned i = 0; i < SHARE_COUNT; i++) {
 		/* Rounded down, so that a share that fails never prints as the minimum. */
-		const uint64_t of_1000 = shares->cases[i] == 0 ? 0 : shares->judged[i] * 1000 / shares->cases[i];
+		const uint64_t cases = (uint64_t)shares->cases[i];
+		const uint64_t of_1000 = cases == 0 ? 0 : (uint64_t)(shares->judged[i] * 1000 / shares->cases[i]);
 		const bool fails = of_1000 / 10 < SHARES_PERCENT_MIN;
 		failed += fails;
 		(void)fprintf(file, "%4" PRIu64 ".%" PRIu64 " %% %10" PRIu64 "  %s%s\n", of_1000 / 10, of_1000 % 10,
-		              shares->cases[i], promises[i], fails ? ": judged too rarely" : "");
+		              cases, promises[i], fails ? ": judged too rarely" : "");
 	}
 	return failed;
 }

@@ -4,8 +4,9 @@
  * on a wrong result. So an excused case is not judged, even if the result was right and the excuse not needed. Where a
  * user's committed setting lifts a promise, as a retention does, there is no case.
  *
- * --coverage fails if a check has judged less than 90 % of its cases, or had none. Some cases are rare, so it needs a
- * few thousand seeds. */
+ * --coverage fails if a check has judged less than 90 % of its cases, or had none. Some cases are rare, so it needs
+ * several thousand seeds. A single life can have most of them, and would then decide the share. So the cases of one life
+ * together weigh no more than SHARES_LIFE_MAX. */
 #ifndef CLOG_TESTS_SIM_EXCUSES_SHARES_H
 #define CLOG_TESTS_SIM_EXCUSES_SHARES_H
 
@@ -16,6 +17,7 @@
 struct sim;
 
 #define SHARES_PERCENT_MIN 90U
+#define SHARES_LIFE_MAX 32U
 
 /* The name, and what a case is and must show. */
 #define SHARES(X)                                                                                                      \
@@ -66,12 +68,14 @@ struct sim;
 enum share { SHARES(SHARES_ENUM) SHARE_COUNT };
 
 struct shares {
-	uint64_t cases[SHARE_COUNT];
-	uint64_t judged[SHARE_COUNT];
+	double cases[SHARE_COUNT];
+	double judged[SHARE_COUNT];
 };
 
 /* Counts a case. Returns whether it is to be judged. */
 bool shares_judge(struct sim *sim, enum share share, bool excused);
+/* Scales down the counts of a life that is over. */
+void shares_weigh(struct shares *life);
 void shares_add(struct shares *total, const struct shares *shares);
 /* Prints each check's share. Returns how many have judged less than SHARES_PERCENT_MIN of their cases, or had none. */
 unsigned shares_report(const struct shares *shares, FILE *file);
