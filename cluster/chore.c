@@ -80,6 +80,8 @@ void chore_done(struct cluster *cluster, struct log_job *job)
 	/* A member that waits for its archive writes nothing else, and would never notice that its disk has failed. */
 	if (pack && rc == -EIO)
 		cluster_fail(cluster, rc, err.text);
+	/* A failed deletion is final. Raft must get no more entries, which the log would refuse. */
+	cluster_check(cluster, log_failure(cluster->log, &err), "cannot write to the log");
 	if (cluster->failure != 0)
 		return;
 	reclaim_chore_done(cluster, pack, rc);

@@ -9,6 +9,7 @@
 
 #include <cmocka.h>
 
+#include "cluster/state.h"
 #include "tests/cluster/crashes.h"
 #include "tests/cluster/ledger.h"
 
@@ -196,6 +197,25 @@ static void a_failed_chore_stops_nothing(void **state)
 	member_finish(&member);
 }
 
+static void a_failed_deletion_stops_the_member_while_it_still_writes(void **state)
+{
+	struct member member;
+	struct sent sent = {0};
+	unsigned char data[3000] = {0};
+	member_found(&member);
+	for (unsigned i = 0; i < 20; i++)
+		member_append(&member, data, sizeof data);
+	host_settle(&member.host);
+	member_send_text(&member, &sent, "slow");
+	host_turn(&member.host);
+	assert_int_equal(log_trim(member.cluster->log, 15, NULL), 0);
+	host_wake(&member.host);
+	fail_disk(&member, FAULTY_CHANGE, 1, FAULTY_ONWARD);
+	assert_true(host_run_chore(&member.host) && host_end_chore(&member.host));
+	assert_int_equal(member.host.failures, 1);
+	member_finish(&member);
+}
+
 static void a_full_disk_refuses_appends_until_there_is_room(void **state)
 {
 	struct member member;
@@ -373,6 +393,7 @@ int main(void)
 		cmocka_unit_test(a_callback_of_the_failure_that_appends_is_refused),
 		cmocka_unit_test(a_failed_member_stops_and_opens_again),
 		cmocka_unit_test(a_failed_chore_stops_nothing),
+		cmocka_unit_test(a_failed_deletion_stops_the_member_while_it_still_writes),
 		cmocka_unit_test(a_full_disk_refuses_appends_until_there_is_room),
 		cmocka_unit_test(every_fault_keeps_every_promise),
 		cmocka_unit_test(every_fault_in_opening_is_an_error_or_harmless),
