@@ -203,6 +203,9 @@ void flow_append(struct cluster *cluster, uint64_t id, const struct message *mes
 	}
 	if (message->append.entry + message->append.count > flow->wanted)
 		flow->wanted = message->append.entry + message->append.count;
+	/* The search for that entry ends in a snapshot. */
+	if (flow->wanted == 0 && shim_lacks_first_entry(message, core_base(cluster->core)))
+		flow->wanted = 1;
 	flow_pump(cluster, peer);
 	if (flow->placed)
 		say_place(cluster, peer);

@@ -95,6 +95,11 @@ bool shim_repeats_pre_vote(bool candidate, uint64_t now_ms, uint64_t expires_ms)
 	return on(SHIM_13) && candidate && now_ms >= expires_ms;
 }
 
+bool shim_lacks_first_entry(const struct message *append, uint64_t base_entry)
+{
+	return on(SHIM_14) && base_entry == 1 && append->append.entry == 0;
+}
+
 bool shim_lets_vote(bool voter)
 {
 	return on(SHIM_11) && !voter;

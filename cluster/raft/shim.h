@@ -20,6 +20,7 @@ enum shim {
 	SHIM_11 = 1 << 11,
 	SHIM_12 = 1 << 12,
 	SHIM_13 = 1 << 13,
+	SHIM_14 = 1 << 14,
 };
 #ifdef CLOG_MUTANTS
 extern unsigned shims_off;
@@ -71,6 +72,10 @@ bool shim_hold_timeout_now(const struct message *message, uint64_t match);
 /* S13: a candidate that has lost begins the next term without a pre-vote. If it lacks entries it can never win, and on
  * slow disks its new terms keep the others from standing. Returns whether it must go back to the pre-vote. */
 bool shim_repeats_pre_vote(bool candidate, uint64_t now_ms, uint64_t expires_ms);
+
+/* S14: if the base is entry 1, libraft sends an empty member no snapshot, but empty appends for ever. Returns whether
+ * this is such an append. */
+bool shim_lacks_first_entry(const struct message *append, uint64_t base_entry);
 
 /* S8: libraft wants each peer's messages in order, once, and none of an earlier life of the peer. What has come last. */
 struct shim_order {

@@ -48,6 +48,21 @@ static void a_follower_below_the_base_gets_it(void **state)
 	several_expect_equal(&several);
 }
 
+static void a_new_member_gets_a_base_that_is_the_first_entry(void **state)
+{
+	const uint32_t sizes[] = {LOG_SEGMENT_SIZE_MIN, 1}; /* too much for the first segment */
+	struct sent sent = {0};
+	several_found(&several, 1);
+	member_send(several_member(&several, 0), &sent, data, sizes, 2);
+	assert_int_equal(several_answer(&several, &sent), 0);
+	several_pass(&several, 500);
+	assert_int_equal(several_trim(&several, 0, 1), 0);
+	several_pass(&several, 500);
+	assert_int_equal(base_of(0), 1);
+	several_join(&several, 1);
+	several_expect_equal(&several);
+}
+
 static void a_base_that_was_lost_on_the_way_comes_again(void **state)
 {
 	leave_behind();
@@ -360,6 +375,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		several_test(a_follower_below_the_base_gets_it),
+		several_test(a_new_member_gets_a_base_that_is_the_first_entry),
 		several_test(a_base_that_was_lost_on_the_way_comes_again),
 		several_test(a_lost_base_is_soon_followed_by_the_newer_one),
 		several_test(a_new_member_of_a_trimmed_cluster_gets_the_base),
