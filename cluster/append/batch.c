@@ -16,7 +16,8 @@ static const uint32_t moves[BATCH_STATES] = {
 	[BATCH_WAITING] = STATE(BATCH_FORWARDED) | STATE(BATCH_GATHERED) | STATE(BATCH_DOUBTFUL) |
 	                  STATE(BATCH_SETTLED) | SETBACKS,
 	[BATCH_FORWARDED] = STATE(BATCH_SETTLED) | SETBACKS,
-	[BATCH_GATHERED] = STATE(BATCH_PROPOSED) | STATE(BATCH_SETTLED) | STATE(BATCH_WAITING) | STATE(BATCH_NONE),
+	[BATCH_GATHERED] = STATE(BATCH_PROPOSED) | STATE(BATCH_DOUBTFUL) | STATE(BATCH_SETTLED) | STATE(BATCH_WAITING) |
+	                   STATE(BATCH_NONE),
 	[BATCH_PROPOSED] = STATE(BATCH_DONE) | STATE(BATCH_SETTLED) | SETBACKS,
 	[BATCH_DOUBTFUL] = STATE(BATCH_CONFIRMING) | SETBACKS,
 	[BATCH_CONFIRMING] = STATE(BATCH_SETTLED) | SETBACKS,
@@ -113,9 +114,9 @@ static void assert_invariants(const struct cluster *cluster, const struct batch 
 	if (state == BATCH_PROPOSED)
 		assert(batch->exposed && batch->status == 0 &&
 		       (batch->previous == NULL || batch->previous->entry <= batch->entry));
-	/* Only refusals wait for a confirmed term, and producers' batches, whose answers are in their parts. */
+	/* Only refusals wait for a confirmed term, and batches whose answers are in their parts. */
 	if (state == BATCH_DOUBTFUL)
-		assert(batch->status != 0 || batch->produced);
+		assert(batch->status != 0 || batch_has_parts(batch));
 }
 
 void batch_move(struct cluster *cluster, struct batch *batch, enum batch_state state, struct batch *before)

@@ -16,6 +16,7 @@
  *
  *   to WAITING   from any state between WAITING and DONE: the batch or its answer was lost, the leader has changed or
  *                is handing over, or the entry that decided the batch was cut from the log
+ *   to DOUBTFUL  from GATHERED: a full disk refuses a batch with ids
  *   to SETTLED   from PROPOSED, in those cases, if nothing identifies a second copy: the outcome is unknown
  *   to DONE      from any state but GATHERED: its deadline has passed
  *   to NONE      from any state: this member has failed, or leaves a batch to the member that forwarded it

@@ -138,11 +138,15 @@ static uint64_t place_part(struct cluster *cluster, struct log_run *run, const s
 	return rc == 0 ? run->offset : LOG_RUN_VOID + (uint64_t)-rc;
 }
 
-/* Answers a batch that has no new parts. The receipts of its repeats may not be committed yet. */
+/* Answers a batch that has no new parts. The receipts of its repeats may not be committed yet. And a part that is
+ * refused may repeat one that a newer leader has appended, so a majority must confirm the term first. */
 static void settle(struct cluster *cluster, struct batch *batch)
 {
 	const uint64_t entry = MUTANT(REPEAT_ANSWERED_EARLY) ? 0 : cluster->machine.entry;
-	append_settle(cluster, batch, 0, entry, batch->parts[0].outcome);
+	bool refuses = false;
+	for (uint32_t i = 0; i < batch->run_count; i++)
+		refuses = refuses || batch->parts[i].outcome > LOG_RUN_VOID;
+	(refuses ? append_doubt : append_settle)(cluster, batch, 0, entry, batch->parts[0].outcome);
 }
 
 bool ids_place(struct cluster *cluster, struct batch *batch, bool first)

@@ -8,6 +8,7 @@
  *    never touch it.
  * 3. The leader looks each part up in its table before it checks any limit. The table includes the receipts of the
  *    frame that is being gathered. A repeat gets a void run, and its answer once all that it depends on is applied.
+ *    The leader refuses a part only after a majority has confirmed its term.
  * 4. Each term begins with an empty table, which the leader fills from the hidden log. Only appends with ids wait for
  *    that, and they never pass an unreadable receipt.
  * 5. Only a trim of the hidden log removes receipts from the table. Its retention is the window, and follows the

@@ -139,11 +139,11 @@ static bool decide(struct cluster *cluster, struct batch *batch, uint64_t next_o
 		return true;
 	}
 	if (meets_cap(cluster, batch)) {
-		append_settle(cluster, batch, -EDQUOT, tail.entry, 0);
+		append_doubt(cluster, batch, -EDQUOT, tail.entry, 0);
 		return true;
 	}
 	if (meets_retention(cluster, batch)) {
-		append_settle(cluster, batch, -ERANGE, tail.entry, 0);
+		append_doubt(cluster, batch, -ERANGE, tail.entry, 0);
 		return true;
 	}
 	if (batch->expected == SERVICE_ANYWHERE || batch->expected == next_offset ||

@@ -267,6 +267,28 @@ static void a_cap_refuses_only_new_ids(void **state)
 	assert_int_equal(once(1, "b"), 2);
 }
 
+static void a_deposed_leader_at_its_cap_does_not_refuse_a_repeat(void **state)
+{
+	struct sent sent;
+	found(3);
+	assert_int_equal(once(0, "a"), 0);
+	several_fill(&several, 0, 1, 2000);
+	assert_int_equal(MANY(0, RETAIN, .retain.cap = 2000), 0);
+	several_agree(&several);
+	/* The leader's process stands still. */
+	several_isolate(&several, 0, true);
+	for (unsigned ms = 0; ms < 10 * CLUSTER_ELECTION_MS; ms += 10) {
+		host_pass(&several.nodes[1].member.host, 10);
+		host_pass(&several.nodes[2].member.host, 10);
+		several_settle(&several);
+	}
+	assert_int_equal(several_trim(&several, 1, 2), 0);
+	assert_int_equal(once(1, "b"), 2);
+	send(0, &sent, "b");
+	several_isolate(&several, 0, false);
+	assert_int_equal(result(&sent), REPEAT(2));
+}
+
 static uint64_t space_left;
 
 static int say_space(struct log_disk *disk, const char *path, uint64_t *size)
@@ -462,6 +484,7 @@ int main(void)
 		several_test(a_try_that_waits_does_not_outlast_the_window),
 		several_test(a_full_table_refuses_new_ids_and_keeps_a_reserve),
 		several_test(a_cap_refuses_only_new_ids),
+		several_test(a_deposed_leader_at_its_cap_does_not_refuse_a_repeat),
 		several_test(a_full_disk_refuses_only_new_ids),
 		several_test(only_appends_with_ids_wait_for_damaged_receipts),
 		several_test(a_new_leader_repairs_its_receipts),
