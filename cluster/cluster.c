@@ -81,9 +81,7 @@ void cluster_retry_barrier(struct cluster *cluster)
 
 static void begin_leading(struct cluster *cluster)
 {
-	/* Only a leader hears of full disks, so what this member knows of them is from an earlier term. */
-	for (size_t i = 0; i < cluster->peers.count; i++)
-		cluster->peers.all[i].full = false;
+	peers_forget_disks(cluster);
 	probation_leads(cluster);
 	propose_barrier(cluster);
 	/* That a cluster of one leads itself is no news. */

@@ -292,6 +292,12 @@ void peers_pump(struct cluster *cluster)
 		peer_pump(cluster, &cluster->peers.all[i]);
 }
 
+void peers_forget_disks(struct cluster *cluster)
+{
+	for (size_t i = 0; i < cluster->peers.count; i++)
+		cluster->peers.all[i].full = false;
+}
+
 void peer_load_done(void *arg, struct log_read *read)
 {
 	struct cluster *cluster = arg;
