@@ -1,5 +1,7 @@
 #include "tests/sim/narrow.h"
 
+#include <string.h>
+
 #include "tests/sim/look.h"
 #include "tests/sim/sim.h"
 
@@ -32,8 +34,11 @@ void narrow_check_sent(const struct node *from, const struct node *to, const str
 	struct narrow *narrow = &from->sim->trial.narrow;
 	bool *sent = &narrow->sent[from->index][to->index];
 	/* The leader has deleted entries whose acknowledgements are still on the link. A base restarts the stream. */
-	if (message->type == MESSAGE_INSTALL)
+	if (message->type == MESSAGE_INSTALL) {
 		*sent = false;
+		if (narrow->on && from->sim->net.links[from->index][to->index].rate != 0)
+			narrow->snapshot = true;
+	}
 	if (!narrow->on || message->term != narrow->term || message->size < LARGE_SIZE ||
 	    (message->type != MESSAGE_FORWARD && message->type != MESSAGE_APPEND))
 		return;
@@ -42,10 +47,17 @@ void narrow_check_sent(const struct node *from, const struct node *to, const str
 	*sent = true;
 }
 
+bool narrow_keeps_leases(const struct sim *sim)
+{
+	return sim->trial.narrow.on && !sim->trial.narrow.snapshot;
+}
+
 void narrow_check_lapse(struct sim *sim, uint64_t token)
 {
 	/* The lease of a process that ended before the trial may run out during it. */
-	for (unsigned i = 0; sim->trial.narrow.on && sim->trial.narrow.ticks > FEED_TICKS && i < sim->holder_count; i++)
+	if (!narrow_keeps_leases(sim) || sim->trial.narrow.ticks <= FEED_TICKS)
+		return;
+	for (unsigned i = 0; i < sim->holder_count; i++)
 		if (holder_asks(&sim->holders[i]) && sim->holders[i].hold.token == token)
 			world_break(&sim->world, "trial narrow: a holder loses its reader");
 }
@@ -106,9 +118,10 @@ static void fire(void *arg, uint64_t token)
 	struct node *leader = find_leader(sim);
 	if (narrow->ticks <= FEED_TICKS && leader != NULL) {
 		narrow->term = look_term(leader->cluster);
-		narrow->excused = excuses_far_from_most(leader);
+		/* A leader without Kafka hands over as soon as another member is fit (cluster/members/broker.c). */
+		narrow->excused = excuses_far_from_most(leader) || strcmp(trial_health(leader), "kafka") == 0;
 	}
-	shares_judge(sim, SHARE_NARROW, narrow->excused);
+	shares_judge(sim, SHARE_NARROW, narrow->excused || narrow->snapshot);
 	if (leader == NULL || look_term(leader->cluster) != narrow->term) {
 		if (!narrow->excused)
 			world_break(&sim->world, "trial narrow: the leader loses its term");

@@ -111,7 +111,12 @@ static void copy_and_put_back(struct sim *sim, bool in_place)
 {
 	struct world *world = &sim->world;
 	struct node *node = schedule_victim(sim);
+	size_t size;
 	if (node == NULL || !node_up(node) || look_leads(node->cluster))
+		return;
+	/* operate/disasters.md: timestamps reveal no copy of a member that has "had a full disk at every start". */
+	if (memory_disk_bytes(node->memory, NODE_DATA "/birth", &size) == NULL ||
+	    memory_disk_bytes(node->memory, NODE_DATA "/stamps", &size) == NULL)
 		return;
 	/* Meanwhile the leader and this one are a majority, with as few others as that takes. */
 	uint64_t us = world_between(world, 50 * WORLD_MS, 3 * WORLD_SECOND);

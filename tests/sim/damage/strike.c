@@ -172,7 +172,9 @@ static bool looks_torn(const struct store *store, enum harm harm, const unsigned
 	if (harm == FLIP)
 		return has_blank_share(store, bytes, false) && !has_blank_share(store, store->bytes, false);
 	if (!keeps_mark)
-		return harm == LOST_WRITE || (harm == GARBAGE && !store->mark.history.blank);
+		return harm == LOST_WRITE || (harm == GARBAGE && !store->mark.history.blank) ||
+		       (harm == MISDIRECTED && memcmp(bytes + cell, "CELL", 4) == 0 &&
+		        (store->reused || has_blank_share(store, bytes, false)));
 	if (differ(store, bytes, MAX(STORE_FRAMES, mark - mark % MEMORY_PAGE_SIZE), mark))
 		return false;
 	return harm != GARBAGE || store->reused || has_blank_share(store, bytes, true);

@@ -205,7 +205,7 @@ static void check_cancelled(const struct worker *worker)
 	/* Clocks differ a little. */
 	if (reader->timed && sim->world.now_us > worker->busy_us + WORKER_TIMEOUT_MS_MIN * WORLD_MS * 3 / 4)
 		check_failed(worker);
-	else if (sim->trial.narrow.on && !excuses_trimmed(sim, reader->log, worker->take.offset))
+	else if (narrow_keeps_leases(sim) && !excuses_trimmed(sim, reader->log, worker->take.offset))
 		world_break(&sim->world, "trial narrow: a worker at %s loses its record", worker->node->name);
 }
 
