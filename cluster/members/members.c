@@ -194,17 +194,17 @@ static uint64_t rank_of_heir(const struct cluster *cluster, const struct peer *p
 	return core_match(cluster->core, peer->id) + (doubtful ? 0 : cluster->machine.entry + 1);
 }
 
-/* It is there, has room on its disk, could lead, and has most of the log. */
-static uint64_t heir_by_clock(const struct cluster *cluster, uint64_t time_ns)
+/* It is there, has room on its disk or at least that headroom, could lead, and has most of the log. */
+static uint64_t find_heir(const struct cluster *cluster, uint64_t time_ns, uint32_t headroom)
 {
 	const struct machine_members *members = &cluster->machine.members;
 	uint64_t heir = 0, most = 0;
 	for (size_t i = 0; i < members->count; i++) {
 		const struct service_member *member = &members->members[i];
 		const struct peer *peer = peer_known(cluster, member->id);
-		if (member->role == SERVICE_VOTER && peer != NULL && !peer->full && peer_heard(cluster, member->id) &&
-		    peer->alive.condition != SERVICE_DISK_HUNG && rank_of_heir(cluster, peer) >= most &&
-		    (time_ns == 0 || !clock_is_off(cluster, peer, time_ns))) {
+		if (member->role == SERVICE_VOTER && peer != NULL && (!peer->full || peer->headroom >= headroom) &&
+		    peer_heard(cluster, member->id) && peer->alive.condition != SERVICE_DISK_HUNG &&
+		    rank_of_heir(cluster, peer) >= most && (time_ns == 0 || !clock_is_off(cluster, peer, time_ns))) {
 			heir = member->id;
 			most = rank_of_heir(cluster, peer);
 		}
@@ -214,20 +214,29 @@ static uint64_t heir_by_clock(const struct cluster *cluster, uint64_t time_ns)
 
 uint64_t members_heir(const struct cluster *cluster)
 {
-	return heir_by_clock(cluster, 0);
+	return find_heir(cluster, 0, UINT32_MAX);
+}
+
+static void hand_over(struct cluster *cluster, uint64_t heir)
+{
+	/* What keeps it from being done now may not the next time. */
+	if (heir != 0)
+		core_transfer(cluster->core, cluster_now(cluster), heir);
 }
 
 void members_hand_over(struct cluster *cluster)
 {
-	members_hand_over_by_clock(cluster, 0);
+	hand_over(cluster, members_heir(cluster));
 }
 
 void members_hand_over_by_clock(struct cluster *cluster, uint64_t time_ns)
 {
-	uint64_t heir = heir_by_clock(cluster, time_ns);
-	/* What keeps it from being done now may not the next time. */
-	if (heir != 0)
-		core_transfer(cluster->core, cluster_now(cluster), heir);
+	hand_over(cluster, find_heir(cluster, time_ns, UINT32_MAX));
+}
+
+void members_hand_over_by_headroom(struct cluster *cluster, uint32_t headroom)
+{
+	hand_over(cluster, find_heir(cluster, 0, headroom));
 }
 
 bool cluster_leave(struct cluster *cluster)

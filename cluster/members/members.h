@@ -77,6 +77,8 @@ uint64_t members_heir(const struct cluster *cluster);
 void members_hand_over(struct cluster *cluster);
 /* As members_hand_over, but skips voters whose clock is far from time_ns, which would hand back. 0 allows any clock. */
 void members_hand_over_by_clock(struct cluster *cluster, uint64_t time_ns);
+/* As members_hand_over, but a voter with a full disk will do if it has at least that enum log_headroom. */
+void members_hand_over_by_headroom(struct cluster *cluster, uint32_t headroom);
 /* Whether some other voter's disk is full, and the reachable voters with disk space are no majority. */
 bool members_full(const struct cluster *cluster);
 /* As leader: promotes a standby that has caught up, if the cluster needs more voters. */

@@ -57,13 +57,18 @@ bool room_is_filling(const struct cluster *cluster)
 	return room_is_short(cluster) || !room_for_records(cluster, cluster->storage.reclaim.segment_size / 2);
 }
 
+static bool has_headroom(const struct cluster *cluster, enum log_headroom needed)
+{
+	return log_headroom(cluster->log) >= needed || room_for_records(cluster, LOG_RECORD_SIZE_MAX);
+}
+
 /* Whether this member and enough other voters for a majority have the needed reserve on disk, and have reported that
  * after storing `entry`. */
 static bool majority_has(const struct cluster *cluster, enum log_headroom needed, uint64_t entry)
 {
 	const struct machine_members *members = &cluster->machine.members;
 	size_t count = 0;
-	if (log_headroom(cluster->log) < needed && !room_for_records(cluster, LOG_RECORD_SIZE_MAX))
+	if (!has_headroom(cluster, needed))
 		return false;
 	for (size_t i = 0; i < members->count; i++) {
 		const struct service_member *member = &members->members[i];
@@ -130,9 +135,12 @@ int room_admit_copy(struct cluster *cluster, uint32_t size, bool moves)
 		rc = room_admit(cluster, size);
 	if (rc == 0)
 		cluster->storage.copy_entry = cluster->machine.entry + 1;
-	/* Hand over now: another voter may have room, and no append may come along to trigger the hand-over. */
+	/* Hand over now: another voter may have room, and no append may come along to trigger the hand-over. If all disks
+	 * are full, one with a larger reserve can still make the move that frees them. */
 	if (rc == -ENOSPC && !members_full(cluster) && !cluster_alone(cluster))
 		members_hand_over(cluster);
+	else if (rc == -ENOSPC && moves && !has_headroom(cluster, LOG_HEADROOM_MOVES))
+		members_hand_over_by_headroom(cluster, LOG_HEADROOM_MOVES);
 	return rc;
 }
 

@@ -210,6 +210,26 @@ static void workers_free_a_full_disk_past_poison_records(void **state)
 	in_scenes(some_poison);
 }
 
+static void a_leader_whose_reserve_is_too_small_for_dead_letters_hands_over(void **state)
+{
+	static const char rest[SEGMENT_SIZE / 4];
+	static struct team team;
+	found((struct scene){3, ALL, true});
+	create_logs();
+	create_team(&team, "work", true, 1);
+	fill(jobs);
+	/* Another program has taken most of the leader's reserve. */
+	const size_t leader = several_lead(&several);
+	several_kill(&several, leader);
+	memory_disk_put(several_member(&several, leader)->memory, "data/log/reserve", rest, sizeof rest);
+	limit_disks(true);
+	several_open(&several, leader);
+	several_elect(&several, leader);
+	drain(&team, NULL);
+	assert_int_not_equal(several_lead(&several), leader);
+	assert_int_equal(place_of(team.reader), log_of(jobs).next_offset);
+}
+
 static void only_poison(void)
 {
 	static struct team team;
@@ -423,6 +443,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		several_test(workers_free_a_full_disk_past_poison_records),
+		several_test(a_leader_whose_reserve_is_too_small_for_dead_letters_hands_over),
 		several_test(far_more_dead_letters_than_the_reserve_holds_are_all_made),
 		several_test(retention_by_age_follows_the_reader_at_once),
 		several_test(dead_letters_that_free_nothing_leave_room_for_those_that_do),
