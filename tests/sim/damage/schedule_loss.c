@@ -42,7 +42,7 @@ static int look_at_file(const char *name, void *arg)
 }
 
 /* False during an install, which needs all its files. */
-static bool list(struct node *node, const char *folder, struct files *files)
+static bool list(const struct node *node, const char *folder, struct files *files)
 {
 	struct log_disk *disk = memory_disk_door(node->memory);
 	*files = (struct files){.world = &node->sim->world, .folder = folder};
@@ -203,19 +203,13 @@ void schedule_missing(struct sim *sim)
 	note_loss(node, FAULT_MISSING);
 }
 
-static int look_for_install(const char *name, void *arg)
+/* Only the file `base` tells whether an install that was cut short has taken effect, and where a log without stores
+ * begins. guide/guarantees.md: a damaged member "repairs itself, waits for the others, or refuses to start". */
+static bool needs_base(const struct node *node, const struct clog_error *err)
 {
-	*(bool *)arg = *(bool *)arg || strstr(name, "install") != NULL;
-	return 0;
-}
-
-/* Only the file `base` tells whether an install that was cut short has taken effect. */
-static bool cannot_end_install(const struct node *node, const struct clog_error *err)
-{
-	struct log_disk *disk = memory_disk_door(node->memory);
-	bool installs = false;
+	struct files files;
 	return node->lossy && err->code == LOG_CELL_UNREADABLE && strstr(err->text, "/base") != NULL &&
-	       disk->list(disk, NODE_DATA "/log", look_for_install, &installs) == 0 && installs;
+	       (!list(node, NODE_DATA "/log", &files) || files.stores == 0);
 }
 
 bool schedule_may_refuse(const struct node *node, const struct clog_error *err)
@@ -228,5 +222,5 @@ bool schedule_may_refuse(const struct node *node, const struct clog_error *err)
 	for (size_t i = 0; node->lossy && i < sizeof reasons / sizeof reasons[0]; i++)
 		if (strstr(err->text, reasons[i]) != NULL)
 			return true;
-	return cannot_end_install(node, err);
+	return needs_base(node, err);
 }
