@@ -60,6 +60,8 @@ struct message_vote {
 	uint64_t last_entry, last_term;
 	bool disrupt, pre;
 	bool conditional; /* the candidate knows what a conditional vote is */
+	/* If the candidate's latest configuration makes the receiver a voter: the entry of the one before. Else 0. */
+	uint64_t promoted_after;
 };
 
 struct message_vote_result {

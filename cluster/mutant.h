@@ -219,6 +219,7 @@ enum mutation {
 	MUTANT_GUESSED_TERM_TRUSTED,
 	MUTANT_UNCOMMITTED_NOT_REPAIRED,
 	MUTANT_STANDBY_NOT_ASKED,
+	MUTANT_PROMOTED_STANDBY_REFUSES,
 };
 /* The one that is on. */
 extern enum mutation cluster_mutant;

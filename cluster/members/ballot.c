@@ -48,6 +48,20 @@ void ballot_ask_others(struct cluster *cluster, const struct message *request)
 	}
 }
 
+void ballot_complete_message(const struct cluster *cluster, uint64_t to, struct message *message)
+{
+	const struct machine *machine = &cluster->machine;
+	if (message->type == MESSAGE_VOTE) {
+		const bool promoted = needs_earlier_voters(cluster) && !cluster->machine_broken &&
+		                      machine_is_voter(&machine->members, to) && !machine_is_voter(&machine->before, to);
+		message->vote.conditional = true;
+		message->vote.promoted_after = promoted ? machine->before.entry : 0;
+	} else if (message->type == MESSAGE_VOTE_RESULT) {
+		message->vote_result.conditional = probation_on(cluster) || cluster->members.ballot.overlooks;
+		message->vote_result.standby = !machine_is_voter(&machine->members, cluster->identity.id);
+	}
+}
+
 /* Whether a standby confirms that it is one. Its log may be longer, but then has nothing committed that the voters
  * lack. */
 static bool abstains(const struct cluster *cluster, const struct message *vote)
@@ -70,6 +84,32 @@ static void give(struct cluster *cluster, const struct message *vote)
 {
 	int rc = core_receive(cluster->core, cluster_now(cluster), vote, NULL, 0, NULL);
 	cluster_check(cluster, rc, "cannot process a vote from another member");
+}
+
+/* Whether the candidate's log promotes this member, whose own log comes from a later leader that lacked the promotion.
+ * This member cannot stand, so if it refused its vote, no election that needs every voter could succeed.
+ *
+ * A conditional vote is safe. It counts only if all voters of the previous configuration vote too. This member's later
+ * entries were proposed under that configuration, so if they are committed, one of those voters has them and refuses. */
+static bool misses_promotion(const struct cluster *cluster, const struct message_vote *request,
+                             const struct log_tail *tail)
+{
+	return request->promoted_after != 0 && request->promoted_after == cluster->machine.members.entry &&
+	       !cluster->machine_broken && tail->term > request->last_term && !MUTANT(PROMOTED_STANDBY_REFUSES);
+}
+
+void ballot_answer(struct cluster *cluster, const struct message *request)
+{
+	struct message shown = *request;
+	struct log_tail tail;
+	log_tail(cluster->log, &tail);
+	cluster->members.ballot.overlooks = misses_promotion(cluster, &request->vote, &tail);
+	if (cluster->members.ballot.overlooks) {
+		shown.vote.last_entry = tail.entry;
+		shown.vote.last_term = tail.term;
+	}
+	give(cluster, &shown);
+	cluster->members.ballot.overlooks = false;
 }
 
 void ballot_take(struct cluster *cluster, const struct message *vote)

@@ -49,6 +49,7 @@ struct ballot {
 	size_t count;
 	struct message votes[SERVICE_MEMBERS_MAX];
 	bool held[SERVICE_MEMBERS_MAX]; /* the vote is conditional, so Raft gets it only once `complete` is set */
+	bool overlooks; /* as a voter: Raft is answering a candidate whose log is older than this member's */
 };
 
 /* ---- probation.c ---- */
@@ -75,6 +76,10 @@ void probation_look(struct cluster *cluster);
 
 /* ---- ballot.c ---- */
 
+/* Fills in what Raft does not know, if its message to that member is a request for a vote, or an answer to one. */
+void ballot_complete_message(const struct cluster *cluster, uint64_t to, struct message *message);
+/* Passes a received request for a vote to Raft. */
+void ballot_answer(struct cluster *cluster, const struct message *request);
 /* Call it with each request that Raft sends to a voter. Sends it to the other members whose answers are needed. */
 void ballot_ask_others(struct cluster *cluster, const struct message *request);
 /* Passes a received vote to Raft. Conditional votes are held back until every voter has voted for this member. */

@@ -370,12 +370,7 @@ void peer_send_core(void *arg, uint64_t id, const struct message *message)
 	}
 	if (full.type == MESSAGE_APPEND_RESULT)
 		room_report(cluster, &full.append_result);
-	if (full.type == MESSAGE_VOTE)
-		full.vote.conditional = true;
-	if (full.type == MESSAGE_VOTE_RESULT) {
-		full.vote_result.conditional = probation_on(cluster);
-		full.vote_result.standby = !machine_is_voter(&cluster->machine.members, cluster->identity.id);
-	}
+	ballot_complete_message(cluster, id, &full);
 	peer_send(cluster, id, &full);
 	if (full.type == MESSAGE_VOTE)
 		ballot_ask_others(cluster, &full);

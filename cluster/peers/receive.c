@@ -224,6 +224,8 @@ static void receive_raft(struct cluster *cluster, const struct message *sent, st
 	} else if (message->type == MESSAGE_APPEND && !behind) {
 		receive_append(cluster, message);
 		progress_heard(cluster, message);
+	} else if (message->type == MESSAGE_VOTE) {
+		ballot_answer(cluster, message);
 	} else if (message->type == MESSAGE_VOTE_RESULT) {
 		ballot_take(cluster, message);
 	} else if (message->type != MESSAGE_APPEND) {

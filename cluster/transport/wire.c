@@ -242,7 +242,8 @@ static void fill_raft_body(const struct message *message, Peer__Header *header, 
 		                          message->vote.last_term,
 		                          message->vote.disrupt,
 		                          message->vote.pre,
-		                          message->vote.conditional};
+		                          message->vote.conditional,
+		                          message->vote.promoted_after};
 		header->vote = &body->vote;
 		break;
 	case PEER__HEADER__BODY_VOTE_RESULT:
@@ -390,9 +391,9 @@ static void take_raft_body(const Peer__Header *header, struct message *message)
 {
 	switch (header->body_case) {
 	case PEER__HEADER__BODY_VOTE:
-		message->vote = (struct message_vote){header->vote->last_entry, header->vote->last_term,
-		                                      header->vote->disrupt, header->vote->pre,
-		                                      header->vote->conditional};
+		message->vote = (struct message_vote){header->vote->last_entry,  header->vote->last_term,
+		                                      header->vote->disrupt,     header->vote->pre,
+		                                      header->vote->conditional, header->vote->promoted_after};
 		break;
 	case PEER__HEADER__BODY_VOTE_RESULT:
 		message->vote_result =

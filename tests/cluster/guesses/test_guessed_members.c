@@ -60,6 +60,48 @@ static bool lose_appends_for_1(struct several *all, size_t from, size_t to, stru
 	return message->type == MESSAGE_APPEND && to == 1 && machine_voters(&harm_cluster(0)->machine.members) == 3;
 }
 
+static bool lose_the_promotion(struct several *all, size_t from, size_t to, struct message *message)
+{
+	return message->type == MESSAGE_APPEND && machine_voters(&harm_cluster(0)->machine.members) == 4;
+}
+
+static bool lose_entries_for_2(struct several *all, size_t from, size_t to, struct message *message)
+{
+	return message->type == MESSAGE_APPEND && to == 2 && message->append.count > 0;
+}
+
+static bool has_later_term_at_3(struct several *all, void *term)
+{
+	return log_term(harm_cluster(3)->log, log_durable(harm_cluster(3)->log)) > *(uint64_t *)term;
+}
+
+/* Node 0 has the longest log of the voters, and counts node 3 as one of them. That has a later log, but cannot stand. */
+static void a_promotion_that_only_one_voter_has_prevents_no_election(void **state)
+{
+	struct told promote = {.command = {.kind = SERVICE_SET_ROLE, .role = SERVICE_VOTER}};
+	several_found_warm(&several, 4);
+	assert_int_equal(several_set_role(&several, 0, 3, SERVICE_STANDBY), 0);
+	several_agree(&several);
+	uint64_t term = harm_cluster(0)->term;
+	several.filter = lose_the_promotion;
+	promote.command.member = several.nodes[3].id;
+	several_tell(&several, 0, &promote);
+	several_pass(&several, 200);
+	assert_int_equal(machine_voters(&harm_cluster(0)->machine.members), 4);
+	several_kill(&several, 0);
+	several.filter = lose_entries_for_2;
+	several.cut[2][3] = true;
+	several_await(&several, has_later_term_at_3, &term, "an entry of a new leader");
+	several_kill(&several, 1);
+	several.filter = NULL;
+	guess_flip(1, guess_last(3), 20);
+	several_open(&several, 1);
+	assert_true(probation_on(harm_cluster(1)));
+	several_open(&several, 0);
+	several.cut[2][3] = false;
+	guess_expect_all_whole(several_append(&several, several_lead(&several), "next"), "next");
+}
+
 /* Node 0 and the node that it promotes are a majority of three, and node 1 knows of two voters. */
 static void nor_do_two_voters_that_have_lost_the_promotion_of_the_third(void **state)
 {
@@ -210,6 +252,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		several_test(a_founder_whose_members_are_hidden_does_not_lead_alone),
 		several_test(nor_one_that_has_lost_the_promotion_of_the_second_voter),
+		several_test(a_promotion_that_only_one_voter_has_prevents_no_election),
 		several_test(nor_do_two_voters_that_have_lost_the_promotion_of_the_third),
 		several_test(a_standby_with_a_longer_log_does_not_keep_two_voters_from_electing),
 		several_test(a_member_that_was_just_demoted_is_asked_for_its_vote),

@@ -29,7 +29,7 @@ static struct message example(enum message_type type)
 	message.durable = type == MESSAGE_ECHO_RESULT ? 47 : 0;
 	switch (type) {
 	case MESSAGE_VOTE:
-		message.vote = (struct message_vote){11, 12, true, false};
+		message.vote = (struct message_vote){11, 12, true, false, .promoted_after = 9};
 		break;
 	case MESSAGE_VOTE_RESULT:
 		message.vote_result = (struct message_vote_result){false, true};
@@ -88,6 +88,7 @@ static void assert_raft_body_equal(const struct message *a, const struct message
 	switch (a->type) {
 	case MESSAGE_VOTE:
 		SAME(vote.last_entry), SAME(vote.last_term), SAME(vote.disrupt), SAME(vote.pre);
+		SAME(vote.promoted_after);
 		break;
 	case MESSAGE_VOTE_RESULT:
 		SAME(vote_result.granted), SAME(vote_result.pre);
