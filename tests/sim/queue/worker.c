@@ -34,7 +34,8 @@ static void on_take(struct service_take *take, void *arg)
 	            worker->node->name, take->token, take->reader,
 	            take->state == SERVICE_TAKE_OVER ? "over" : "in hand", take->offset, take->attempt, take->status);
 	check_take(worker);
-	worker->busy_us = sim->world.now_us;
+	/* A late `ok` gets the same answer again. */
+	worker->busy_us = take->status == -ECANCELED ? worker->busy_us : sim->world.now_us;
 	if (sim->schedule.calm && take->status == 0)
 		plan(worker, WORLD_MS);
 	else if (take->status == -ECANCELED && features_on(sim, FEATURE_WORDS))
