@@ -244,7 +244,6 @@ static int read_last(struct log *log, struct log_segment *segment, struct store_
 	struct recovery recovery = {.handle = segment->handle,
 	                            .goal = latest.tail,
 	                            .goal_position = latest.position,
-	                            .history = latest.history,
 	                            .beyond = !log->read_only || lost,
 	                            .beyond_cb = log->read_only ? NULL : settle_frame};
 	log->settle = &settle;

@@ -14,6 +14,7 @@ struct walk {
 	unsigned char *buffer;
 	size_t buffer_size;
 	bool damaged;
+	struct store_history history;
 };
 
 static int tell_entries(struct recovery *recovery, uint64_t first, uint64_t last, uint64_t term, enum log_type type)
@@ -178,7 +179,7 @@ static int expect_current(struct walk *walk)
 {
 	struct frame_header header;
 	const unsigned char *bytes;
-	const struct store_history *history = &walk->recovery->history;
+	const struct store_history *history = &walk->history;
 	bool current = true;
 	if (history->dropped[0] == 0)
 		return 0;
@@ -211,14 +212,25 @@ static int step(struct walk *walk)
 	return rc == -EBADMSG ? -ENODATA : rc;
 }
 
+/* Takes the store's history from its mark, unless that is damaged. */
+static int read_history(struct walk *walk)
+{
+	struct store_mark mark;
+	const int rc = store_read_mark(walk->recovery->disk, walk->recovery->handle, &(struct log_cell){0}, &mark);
+	if (rc == 0)
+		walk->history = mark.history;
+	return rc == -EBADMSG || rc == LOG_CELL_UNREADABLE ? 0 : rc;
+}
+
 int recover(struct recovery *recovery)
 {
 	struct walk walk = {.recovery = recovery};
-	const uint64_t missed = pages_missed();
 	recovery->index = index_create(STORE_FRAMES);
-	int rc = recovery->index == NULL ? -ENOMEM
-	                                 : store_scan_begin(&walk.scan, recovery->disk, recovery->handle,
-	                                                    &recovery->base, &walk.buffer, &walk.buffer_size);
+	int rc = recovery->index == NULL ? -ENOMEM : read_history(&walk);
+	const uint64_t missed = pages_missed();
+	if (rc == 0)
+		rc = store_scan_begin(&walk.scan, recovery->disk, recovery->handle, &recovery->base, &walk.buffer,
+		                      &walk.buffer_size);
 	while (rc == 0)
 		rc = step(&walk);
 	recovery->tail = walk.scan.tail;

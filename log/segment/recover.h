@@ -3,7 +3,7 @@
  * Up to a goal, the end of what must be there, damage is passed over: where a frame's header is not valid the next one
  * is looked for that leads to the goal by the chain of checksums, so that what stands in between is known exactly, by
  * entries, offsets and bytes of the stream, and everything else keeps its place. Past the goal the first frame that is
- * not valid is the end. */
+ * not valid is the end. A frame that the store's history names as cut is damage, unless it leads to the goal. */
 #ifndef CLOG_LOG_SEGMENT_RECOVER_H
 #define CLOG_LOG_SEGMENT_RECOVER_H
 
@@ -18,7 +18,6 @@ struct recovery {
 	struct log_tail goal;   /* what must be there */
 	uint64_t goal_position; /* of its end, 0 when not known */
 	bool beyond;            /* go on past the goal, to the last valid frame */
-	struct store_history history; /* a frame that it names is damage, unless it leads to the goal */
 	/* Called for each entry, in order: its term and type; those without a header have LOG_RECORDS, and the term before
 	 * them, unless they are the goal. NULL allowed. Non-zero ends the recovery with that. */
 	int (*entry_cb)(uint64_t entry, uint64_t term, enum log_type type, void *arg);

@@ -278,7 +278,8 @@ static void and_after_a_cut(void **state)
 	assert_int_equal(start(with_garbage(last.begin + 200, 64)), DAMAGED);
 }
 
-static void a_cut_frame_that_the_disk_brings_back_is_damage(void **state)
+/* Replaces entries 2 and 3, and then lets the disk lose that write. */
+static void bring_back_cut_frames(void)
 {
 	unsigned char page[PAGE];
 	write_round(1, 5, 1);
@@ -287,8 +288,23 @@ static void a_cut_frame_that_the_disk_brings_back_is_damage(void **state)
 	cut_last_round();
 	write_round(12, 5, 2);
 	script_mark(log_under_test);
-	log_close(log_under_test);
 	memory_disk_poke(disk, last.path, STORE_FRAMES, page, PAGE);
+}
+
+static void a_check_of_the_running_log_finds_a_cut_frame_that_is_back(void **state)
+{
+	struct log_job *job;
+	bring_back_cut_frames();
+	assert_int_equal(log_verify_begin(log_under_test, 1, &job, &(uint64_t){0}), 0);
+	log_job_run(job);
+	assert_int_equal(log_job_end(log_under_test, job, NULL), 0);
+	assert_true(!log_is_damaged(log_under_test, 1) && log_is_damaged(log_under_test, 2));
+}
+
+static void a_cut_frame_that_the_disk_brings_back_is_damage(void **state)
+{
+	bring_back_cut_frames();
+	log_close(log_under_test);
 	log_under_test = script_open_sized(memory_disk_door(disk), SEGMENT_SIZE);
 	assert_false(log_is_damaged(log_under_test, 1));
 	assert_true(log_is_damaged(log_under_test, 2) && log_is_damaged(log_under_test, 3));
@@ -322,6 +338,7 @@ int main(void)
 		TEST(a_start_moves_the_mark_over_the_frames_that_it_keeps),
 		TEST(a_store_stays_blank_after_a_tear),
 		TEST(and_after_a_cut),
+		TEST(a_check_of_the_running_log_finds_a_cut_frame_that_is_back),
 		TEST(a_cut_frame_that_the_disk_brings_back_is_damage),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
