@@ -140,6 +140,8 @@ void log_forget_entries(struct log *log, uint64_t last);
 int log_note_damage(struct log *log, const struct log_damage *damage);
 /* Forgets that of a segment. */
 void log_forget_damage(struct log *log, const struct log_segment *segment);
+/* Call it when a repair has given a segment a new index. Corrects the position of a trim that damage had hidden. */
+void log_trim_mended(struct log *log, const struct log_segment *segment);
 /* Frees a segment that is not in the log any more, when its last read has ended. Closing a deleted file frees its blocks, and may
  * wait for the disk: so one with open files is left to a chore. */
 void log_drop_segment(struct log *log, struct log_segment *segment);

@@ -291,6 +291,7 @@ int mend_take(struct log *log, struct log_job *job)
 		segment->index = job->index;
 		job->index = NULL;
 		segment->position = segment->index->end;
+		log_trim_mended(log, segment);
 	}
 	if (job->sealed && segment->sealed)
 		segment->has_state = job->footer.state_size > 0;

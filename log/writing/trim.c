@@ -15,6 +15,25 @@
 #include <stdlib.h>
 #include <string.h>
 
+/* Where a record of a segment begins in the joined stream, by the segment's index. If damage hides that, the record
+ * may begin where the damage does: a later position would pass its bytes off as trimmed. */
+static uint64_t stream_in(const struct log_segment *segment, uint64_t offset)
+{
+	const struct index_record *record = &segment->index->records[offset - segment->base.next_offset];
+	while (record > segment->index->records && record[-1].position == record->position)
+		record--;
+	return segment->base.stream_size + record->stream;
+}
+
+void log_trim_mended(struct log *log, const struct log_segment *segment)
+{
+	if (log->first_offset <= segment->base.next_offset || log->first_offset >= segment->end.next_offset ||
+	    log->first_stream >= stream_in(segment, log->first_offset))
+		return;
+	log->first_stream = stream_in(segment, log->first_offset);
+	log->kept_first_offset = UINT64_MAX;
+}
+
 /* Where a record begins in the joined stream. */
 static int stream_of_offset(struct log *log, uint64_t offset, uint64_t *stream)
 {
@@ -32,8 +51,7 @@ static int stream_of_offset(struct log *log, uint64_t offset, uint64_t *stream)
 	segment->pins++;
 	int rc = log_load_index(log, segment);
 	if (rc == 0)
-		*stream = segment->base.stream_size +
-		          segment->index->records[offset - segment->base.next_offset].stream;
+		*stream = stream_in(segment, offset);
 	segment->pins--;
 	return rc;
 }

@@ -69,6 +69,43 @@ static void each_kind_of_damage_is_mended(void **state)
 	}
 }
 
+static uint64_t stream_after_trim(struct log *log, uint64_t offset)
+{
+	uint64_t first_offset, stream_begin;
+	assert_int_equal(log_trim(log, offset, NULL), 0);
+	log_begin(log, &first_offset, &stream_begin);
+	return stream_begin;
+}
+
+static void a_trim_into_damage_hides_no_live_bytes_and_is_exact_after_the_repair(void **state)
+{
+	unsigned count = 0;
+	for (uint64_t entry = 1; entry <= whole.last; entry++) {
+		struct scene scene, unharmed;
+		const struct log_damage *damage;
+		struct log *log = mender_harm(&scene, &whole, HARM_HEADER, entry, FOUND_OPENING);
+		if (log != NULL && log_damage(log, &damage) == 1 && damage->next_offset > damage->first_offset + 1) {
+			const uint64_t offset = damage->first_offset + 1;
+			scene_copy(&unharmed, &whole);
+			struct log *other = script_open(memory_disk_door(unharmed.memory));
+			const uint64_t right = stream_after_trim(other, offset);
+			log_close(other);
+			scene_finish(&unharmed);
+			assert_true(stream_after_trim(log, offset) <= right);
+			script_chores(log);
+			mender_mend(&whole, log, false);
+			script_chores(log);
+			reopen(&scene, &log);
+			assert_int_equal(stream_after_trim(log, offset), right);
+			count++;
+		}
+		if (log != NULL)
+			log_close(log);
+		scene_finish(&scene);
+	}
+	assert_true(count > 0);
+}
+
 /* The first and the last frame of each segment have neighbours that are not in their store. */
 static void damage_at_the_ends_of_a_segment_is_mended(void **state)
 {
@@ -421,6 +458,8 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test_setup_teardown(each_kind_of_damage_is_mended, set_up, tear_down),
+		cmocka_unit_test_setup_teardown(a_trim_into_damage_hides_no_live_bytes_and_is_exact_after_the_repair,
+	                                        set_up, tear_down),
 		cmocka_unit_test_setup_teardown(damage_at_the_ends_of_a_segment_is_mended, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(several_damages_of_a_segment_are_mended_one_by_one, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(what_is_mended_is_served_while_the_rest_is_not, set_up, tear_down),
