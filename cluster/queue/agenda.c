@@ -82,8 +82,9 @@ int agenda_reason(struct queue *queue, const struct job *job, char reason[SERVIC
 	const struct catalog_row *agenda = queue_agenda(queue);
 	struct lookup_answer found;
 	struct service_slip slip;
-	/* A failed ticket has the reason of an attempt that the job does not count yet. */
-	const bool in_memory = ticket != NULL && ticket->reason != NULL && ticket->state != TICKET_FAILED;
+	/* A failed or expired ticket has the reason of an attempt that the job does not count yet. */
+	const bool in_memory = ticket != NULL && ticket->reason != NULL && ticket->state != TICKET_FAILED &&
+	                       !ticket->expired;
 	snprintf(reason, SERVICE_FAILURE_SIZE, "%s", in_memory ? ticket->reason : "");
 	if (reason[0] != '\0' || !job->has_reason || agenda == NULL)
 		return 0;

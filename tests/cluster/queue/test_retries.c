@@ -194,6 +194,22 @@ static void failing_has_a_row_for_each_record_until_it_is_done(void **state)
 	assert_int_equal(jobs_seen(1).failing, 2);
 }
 
+static void a_failure_that_does_not_count_yet_does_not_replace_the_reason(void **state)
+{
+	jobs_found(3, 1);
+	assert_int_equal(MANY(0, RAISE, .level = SERVICE_AGENDA_LEVEL), SERVICE_AGENDA_LEVEL);
+	JOBS_DELIVER(.timeout_ns = SECOND_NS);
+	assert_int_equal(jobs_say(1, jobs_take(1, 0, 1), "retry 1ms first"), 0);
+	const struct service_take *take = jobs_take(1, 0, 2);
+	/* The worker goes on at another member. That take may be the stale one, so its timeout is no failure yet. */
+	struct service_take *again = jobs_start(2, (struct service_take){.token = take->token, .attempt = 2});
+	several_pass(&several, 1200);
+	assert_int_equal(again->status, -ECANCELED);
+	assert_int_equal(COMMAND(0, FIND_FAILING, .failing = failing), 1);
+	assert_int_equal(failing[0].attempts, 1);
+	assert_string_equal(failing[0].reason, "first");
+}
+
 static void a_receipt_for_a_later_attempt_is_adopted_during_the_restored_pause(void **state)
 {
 	jobs_found(1, 2);
@@ -370,6 +386,7 @@ int main(void)
 		several_test(a_late_ok_succeeds_until_another_worker_has_had_the_record),
 		several_test(a_receipt_that_has_handed_its_record_back_cannot_acknowledge),
 		several_test(failing_has_a_row_for_each_record_until_it_is_done),
+		several_test(a_failure_that_does_not_count_yet_does_not_replace_the_reason),
 		several_test(a_receipt_for_a_later_attempt_is_adopted_during_the_restored_pause),
 		several_test(an_outage_costs_few_records_and_ends_with_the_first_success),
 		several_test(waiting_records_hold_others_up_only_by_default_or_in_order),
