@@ -108,6 +108,9 @@ void schedule_rot(struct sim *sim);
 void schedule_flaw(struct sim *sim);
 /* Whether the node's last flaw is still on its disk. */
 bool schedule_flawed(const struct node *node);
+/* Whether a running member has its states twice. A full disk has no room for the copies, and after a failed read only
+ * the next pass of the scrub makes them. */
+bool schedule_has_copies(const struct node *node);
 
 /* ---- damage/schedule_loss.c ---- */
 

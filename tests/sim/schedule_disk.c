@@ -179,6 +179,24 @@ static bool awaits_repair(const struct node *node)
 	return false;
 }
 
+/* A write into an unreadable page may have cost entries that are not committed yet, and which nobody has read since. */
+static bool has_whole_end(struct node *node)
+{
+	struct log *log = look_log(node->cluster);
+	struct log_frame *frame;
+	bool whole = true;
+	waits_leave_loop(node);
+	node->waits.checker_reads = true;
+	for (uint64_t entry = node->checked + 1; whole && entry <= log_durable(log); entry++) {
+		whole = log_read_frame(log, entry, &frame, NULL) == 0;
+		if (whole)
+			log_frame_unref(frame);
+	}
+	node->waits.checker_reads = false;
+	waits_enter_loop(node);
+	return whole;
+}
+
 /* Until then the checker reads the damaged entries from memory. */
 static bool is_on_disk(const struct node *node)
 {
@@ -197,7 +215,8 @@ static void look_after(struct node *node)
 	/* What was lost is there again, and replayed: the next damage may come. */
 	if (schedule_damaged(node) && !node->copied && node_up(node) && check_votes(node) && !host_rewrites(node) &&
 	    node->checked >= sim->schedule.damaged_last[node->index] && is_on_disk(node) && check_whole(node) &&
-	    !awaits_repair(node) && check_archive_whole(node) && !look_logs_lost(node->cluster)) {
+	    !awaits_repair(node) && has_whole_end(node) && check_archive_whole(node) &&
+	    !look_logs_lost(node->cluster)) {
 		world_trace(&sim->world, "%s is whole again", node->name);
 		sim->schedule.damaged &= ~(1u << node->index);
 		excuses_regain(sim, node->id);

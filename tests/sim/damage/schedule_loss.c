@@ -59,13 +59,12 @@ static size_t last_written(const struct node *node, const char *path)
 	return size > 0 ? size - 1 : 0;
 }
 
-/* The states are there twice only once the copies are written, for which a full disk has no room. */
 static struct node *victim(struct sim *sim, bool *has_copies)
 {
 	struct node *node = schedule_victim(sim);
 	if (node == NULL || !node_up(node) || node->troubled)
 		return NULL;
-	*has_copies = look_sealed(node->cluster) && !excuses_cramped(node);
+	*has_copies = schedule_has_copies(node);
 	return node;
 }
 

@@ -3,6 +3,7 @@
  * cluster of one. */
 #include <endian.h>
 #include <fcntl.h>
+#include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -215,6 +216,16 @@ static bool is_cell(const unsigned char *bytes, size_t size)
 	       (memcmp(bytes, "CELL", 4) == 0 || memcmp(bytes + LOG_CELL_SLOT_SIZE, "CELL", 4) == 0);
 }
 
+bool schedule_has_copies(const struct node *node)
+{
+	char path[MEMORY_PATH_SIZE];
+	struct log_tail base;
+	log_base(look_log(node->cluster), &base);
+	(void)snprintf(path, sizeof path, "%s/log/%020" PRIu64 ".state", NODE_DATA, base.entry);
+	return look_sealed(node->cluster) && !excuses_cramped(node) &&
+	       (base.entry == 0 || memory_disk_bytes(node->memory, path, &(size_t){0}) != NULL);
+}
+
 /* How many of the file's first bytes may rot. A cell bears the loss of one slot only while the other is not being
  * written. */
 static size_t may_rot(const struct node *node, const char *path, bool *repaired)
@@ -222,8 +233,7 @@ static size_t may_rot(const struct node *node, const char *path, bool *repaired)
 	size_t size;
 	const unsigned char *bytes = memory_disk_bytes(node->memory, path, &size);
 	*repaired = true;
-	/* A full disk has no room for the copies of the states. */
-	if (ends_with(path, ".index") && excuses_cramped(node))
+	if (ends_with(path, ".index") && !schedule_has_copies(node))
 		return 0;
 	if (bytes == NULL || ends_with(path, ".index") || ends_with(path, ".state"))
 		return size;

@@ -216,9 +216,10 @@ bool ids_may_refuse(const struct check_append *append, int status)
 		return false;
 	if (status == -ENOPROTOOPT)
 		return !append->id.allowed || sim->ids.off_asked;
-	/* reference/errors.md: "Ids work again once another member has repaired it". An append may be older. */
+	/* reference/errors.md: "Ids work again once another member has repaired it". An append may be older, and the
+	 * leader tries to read the receipts only now and then. */
 	for (const struct node *node = sim->nodes; node < sim->nodes + sim->node_count; node++)
-		if (node->rotted || node->whole_us > append->sent_us ||
+		if (node->rotted || (node->whole_us != 0 && node->whole_us + WORLD_SECOND / 2 > append->sent_us) ||
 		    (node_up(node) && excuses_unreadable(node)))
 			return true;
 	return false;

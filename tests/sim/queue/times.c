@@ -153,7 +153,8 @@ static bool is_undue(const struct worker *worker, const struct check_record *rec
 	const bool was_out = worker->take.attempt > 1 || job->released;
 	if (was_out || !shares_judge(worker->sim, SHARE_DUE, false))
 		return false;
-	return due->absolute ? !has_shown(worker, 0, due->ns)
+	/* Nor does one that was due when it was appended, if the clock is then set back. */
+	return due->absolute ? due->ns > record->time_ns && !has_shown(worker, 0, due->ns)
 	                     : is_younger(worker, record, due->ns, slip_ns(worker, job, SERVICE_CAUSE_DUE));
 }
 
