@@ -13,13 +13,14 @@
  *     committed, or that fit the chain of checksums on both sides. The member does not stand meanwhile (peers/mend.h).
  *  4. The disk has lost the writes that replaced a cut entry. A truncation wipes what it cuts, and the mark names the
  *     first such frame, so that it counts as damage if it returns (struct store_history).
- *  5. The whole folder is an old copy: probation (data/birth.h). If old and new files are mixed, the member does not
- *     start.
+ *  5. The whole folder is an old copy: probation (data/birth.h). If old and new files are mixed, or the timestamps
+ *     cannot be read, the member does not start.
  *
  * Ends of logs
  *  6. Damage hides which logs a committed entry had records of, or how many. The member waits for the repair before it
  *     applies that entry, and if none comes, confirms no read as fresh (served_knows_ends).
- *     Nor does an unreadable pack count as proof that a trim was committed (storage/refill.c).
+ *     Nor does an unreadable pack count as proof that a trim was committed (storage/refill.c). If a trim ends in
+ *     damage, the stream begins where the damage does, until the repair gives the position (log_trim_mended).
  *
  * Terms of entries
  *  7. Damage hides headers. The log gives those entries the term before them, which is right only if the next known
@@ -44,7 +45,8 @@
  *     (cluster_lacks_members). Older versions drop the note, so each start writes it again.
  * 14. A lost end had changes of members. An election on probation needs every voter of the older configuration, and one
  *     of them has the next. If there was no other voter, 13 applies. If there was just one, this member and a promoted
- *     standby are a majority without it, so the standbys must answer too (members/ballot.c).
+ *     standby are a majority without it, so the standbys must answer too (members/ballot.c). A standby whose promotion
+ *     only the candidate has cannot stand itself, so it votes conditionally even if its log is later.
  * 15. The state machine is rebuilt, after a repair or a truncation, and has other members than Raft. Every rebuild is
  *     entries_load_machine, after which guesses_look tells Raft, before the member handles anything else.
  * 16. Damage hides the first configuration or a recovery, so the cluster's id is a guess. The member then refuses no
