@@ -1,12 +1,14 @@
 /* A reader's delay=. Records go out in the order of their times, so only the one at the cursor is checked, and those
  * after it cost nothing.
  *
- * The age of a record of this term goes by the monotonic clock, and that of an earlier one by the time of day. For one
- * that cannot be read, the log's last record stands in. A clock that was far ahead must not hold records back for good,
- * so they are also old enough once this leader has known of them for the whole delay. */
+ * The age of a record of this term goes by the monotonic clock, and that of an earlier one by the time of day. A clock
+ * that was far ahead must not hold records back for good, so they are also old enough once this leader has known of
+ * them for the whole delay. A record that cannot be read always waits that long. */
 #include "cluster/queue/ticket.h"
 
 #include <errno.h>
+
+#define TIME_UNKNOWN UINT64_MAX
 
 int delay_check(struct queue *queue, uint64_t now_ms)
 {
@@ -30,8 +32,10 @@ int delay_check(struct queue *queue, uint64_t now_ms)
 			return rc;
 		}
 		queue->delay.offset = queue->cursor;
-		*record = rc == 0 ? found.record : (struct log_record){.time_ns = log->time_ns};
+		*record = rc == 0 ? found.record : (struct log_record){.time_ns = TIME_UNKNOWN};
 	}
+	if (record->time_ns == TIME_UNKNOWN)
+		return -EAGAIN;
 	const int64_t appended_ms = record->term == cluster->term
 	                                    ? clock_proposed_ms(cluster, record->entry, record->time_ns)
 	                                    : (int64_t)(record->time_ns / NS_PER_MS) + 1 - queue->agenda.rule.skew_ms;

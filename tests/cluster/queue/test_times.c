@@ -219,6 +219,22 @@ static void a_delay_ignores_a_step(void **state)
 	expect_at(began_ms + 25000, 1, 1);
 }
 
+static void so_it_does_if_the_record_was_unreadable_for_a_moment(void **state)
+{
+	jobs_found(1, 1);
+	JOBS_DELIVER(.delay_ns = 20 * SECOND_NS);
+	const uint64_t began_ms = now_ms();
+	faulty_disk_fail(several_member(&several, 0)->faulty, FAULTY_READ, 1, -EIO, FAULTY_ONWARD);
+	const struct service_take *take = jobs_start(0, (struct service_take){0});
+	several_settle(&several);
+	faulty_disk_fail(several_member(&several, 0)->faulty, FAULTY_ANY, 0, 0, FAULTY_ONCE);
+	step(0, HOUR_NS);
+	several_pass(&several, began_ms + 19000 - now_ms());
+	assert_int_equal(take->state, SERVICE_TAKE_WAITING);
+	several_pass(&several, 2000);
+	assert_int_equal(take->state, SERVICE_TAKE_IN_HAND);
+}
+
 static void due_times_hold_when_the_delay_is_lowered(void **state)
 {
 	jobs_found(1, 0);
@@ -373,6 +389,7 @@ int main(void)
 		several_test(durations_count_from_the_append_if_the_first_worker_comes_after_steps),
 		several_test(more_steps_than_a_leader_remembers_make_nothing_early),
 		several_test(a_delay_ignores_a_step),
+		several_test(so_it_does_if_the_record_was_unreadable_for_a_moment),
 		several_test(due_times_hold_when_the_delay_is_lowered),
 		several_test(a_raised_delay_holds_waiting_jobs_until_they_are_woken),
 		several_test(jobs_go_out_while_the_search_has_no_room_for_more),
