@@ -399,10 +399,16 @@ bool log_oldest(const struct log *log, struct log_oldest *oldest)
 {
 	if (log->segment_count < 2)
 		return false;
-	const struct log_segment *segment = log->segments[0];
-	*oldest = (struct log_oldest){
-		.next_offset = segment->end.next_offset, .bytes = segment->position, .time_ns = segment->end.time_ns};
-	for (size_t i = 1; i < log->segment_count; i++)
+	size_t i = 0;
+	const struct log_segment *segment;
+	*oldest = (struct log_oldest){0};
+	do {
+		segment = log->segments[i++];
+		oldest->bytes += segment->position;
+	} while (i + 1 < log->segment_count && log->state_cb != NULL && segment->sealed && !segment->has_state);
+	oldest->next_offset = segment->end.next_offset;
+	oldest->time_ns = segment->end.time_ns;
+	for (; i < log->segment_count; i++)
 		if (log->segments[i]->end.time_ns < oldest->time_ns)
 			oldest->time_ns = log->segments[i]->end.time_ns;
 	return true;

@@ -286,7 +286,8 @@ void log_stat(const struct log *log, struct log_stat *stat);
 void log_begin(const struct log *log, uint64_t *first_offset, uint64_t *stream_begin);
 /* Gives the log's end before its first entry kept: all zeros in a log that was never trimmed. */
 void log_base(const struct log *log, struct log_tail *base);
-/* The oldest segment, which a trim to its next_offset would delete. */
+/* The oldest segment, which a trim to its next_offset would delete. If it has lost its state, this includes the
+ * segments that it can only be deleted with (log_stateless). */
 struct log_oldest {
 	uint64_t next_offset; /* after its last record */
 	uint64_t bytes;       /* of its store */

@@ -321,6 +321,30 @@ static void a_state_that_is_damaged_is_passed_over(void **state)
 	stage_end(&stage);
 }
 
+/* Retention trims to that offset, and would otherwise never get past the first segment. */
+static void the_oldest_segment_without_a_state_counts_together_with_the_next(void **state)
+{
+	struct stage stage;
+	struct log_oldest before, after;
+	stage_begin(&stage);
+	fill(&stage, 4);
+	script_chores(stage.log);
+	assert_true(log_oldest(stage.log, &before));
+	log_close(stage.log);
+	struct log_disk *disk = memory_disk_door(stage.memory);
+	assert_int_equal(disk->remove(disk, "log/00000000000000000001.index"), 0);
+	open_log(&stage);
+	script_chores(stage.log);
+	assert_true(log_oldest(stage.log, &after));
+	assert_true(after.next_offset > before.next_offset && after.bytes > before.bytes);
+	assert_int_equal(log_trim(stage.log, after.next_offset, NULL), 0);
+	script_chores(stage.log);
+	struct log_tail base;
+	log_base(stage.log, &base);
+	assert_int_equal(base.entry, stage.asked[1]);
+	stage_end(&stage);
+}
+
 static void a_log_without_states_has_none(void **state)
 {
 	struct memory_disk *disk = memory_disk_create();
@@ -448,6 +472,7 @@ int main(void)
 		cmocka_unit_test(the_state_at_the_base_outlives_a_trim),
 		cmocka_unit_test(a_state_outlives_the_index_around_it),
 		cmocka_unit_test(a_state_that_is_damaged_is_passed_over),
+		cmocka_unit_test(the_oldest_segment_without_a_state_counts_together_with_the_next),
 		cmocka_unit_test(a_log_without_states_has_none),
 		cmocka_unit_test(a_state_that_cannot_be_is_refused),
 		cmocka_unit_test(a_state_may_be_given_to_a_log_that_is_read_only),
