@@ -130,8 +130,9 @@ static bool is_overwritten(const struct folder *folder, const struct note *note)
 	/* rsync --delete may have only deleted later stores, which shows in the folder's timestamps alone. */
 	if (folder->log.changed_ns != note->log_changed_ns && is_backdated(folder, note, &folder->log))
 		return true;
+	/* After a crash during a cut or an install, the last store may be an older one than at the last start. */
 	return is_reborn(note->witness_born_ns, &folder->witness) || is_backdated(folder, note, &folder->vote) ||
-	       (folder->last_store.changed_ns != note->store_changed_ns &&
+	       (folder->last_store.changed_ns > note->store_changed_ns &&
 	        is_backdated(folder, note, &folder->last_store));
 }
 

@@ -76,6 +76,18 @@ static void writing_and_changing_owners_make_no_copy(void **state)
 	assert_false(is_copied());
 }
 
+static void nor_does_an_older_store_that_a_crash_leaves_as_the_last(void **state)
+{
+	found();
+	sweep(LATER_NS);
+	const struct log_stamps older = files[STORE];
+	files[VOTE].written_ns = files[VOTE].changed_ns;
+	files[STORE] = (struct log_stamps){2 * LATER_NS, 2 * LATER_NS, 2 * LATER_NS};
+	note();
+	files[STORE] = older;
+	assert_false(is_copied());
+}
+
 static void an_earlier_change_of_owner_hides_no_copy(void **state)
 {
 	found();
@@ -134,6 +146,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		several_test(writing_and_changing_owners_make_no_copy),
+		several_test(nor_does_an_older_store_that_a_crash_leaves_as_the_last),
 		several_test(an_earlier_change_of_owner_hides_no_copy),
 		several_test(a_copy_stays_one_until_that_is_noted),
 		several_test(a_vote_from_before_the_last_start_is_a_copy),
