@@ -113,7 +113,7 @@ void groups_rosters_open(struct cluster *cluster)
 	rebuild(cluster);
 	log_keep_after(cluster->log, groups_rosters_kept(cluster));
 	rosters->sealed = rosters->changed; /* rewrite all rosters: their segments are not known */
-	if (lacks_life(cluster) && machine_is_voter(&cluster->machine.members, cluster->identity.id))
+	if (lacks_life(cluster) && cluster_votes_alone(cluster))
 		rosters_clear(&rosters->table);
 }
 

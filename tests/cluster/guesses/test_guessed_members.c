@@ -1,4 +1,5 @@
 /* A member does not act on the members that damage makes it guess (cluster/guesses.h). */
+#include "service/readers/rosters.h"
 #include "tests/cluster/guesses/guess.h"
 
 /* Flips a bit in the header of every change of members after the first entry, of a member that is down. */
@@ -28,6 +29,25 @@ static void a_founder_whose_members_are_hidden_does_not_lead_alone(void **state)
 	guess_expect_health(0, "no_leader", "start the other members, or run 'clog recover'");
 	several_isolate(&several, 0, false);
 	guess_expect_all_whole(offset, "at the majority");
+}
+
+/* The only voter would, since an older version may have run in between. */
+static void nor_does_it_drop_the_rosters_of_groups(void **state)
+{
+	struct service_roster roster = {"group", "members", 7};
+	several.options.groups = true;
+	several_found_warm(&several, 3);
+	assert_int_equal(MANY(0, ROSTERS, .rosters = {&roster, 1, harm_cluster(0)->term}), 0);
+	several_pass(&several, 2 * CLUSTER_IDLE_MS);
+	const uint64_t last = guess_last(0);
+	several_kill(&several, 0);
+	hide_members(0, last);
+	for (int start = 0; start < 2; start++) {
+		several_open(&several, 0);
+		assert_int_equal(harm_cluster(0)->machine.members.count, 1);
+		assert_true(service_roster(many_service(0), 0, &roster));
+		several_kill(&several, 0);
+	}
 }
 
 static bool has_voters(size_t count)
@@ -251,6 +271,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		several_test(a_founder_whose_members_are_hidden_does_not_lead_alone),
+		several_test(nor_does_it_drop_the_rosters_of_groups),
 		several_test(nor_one_that_has_lost_the_promotion_of_the_second_voter),
 		several_test(a_promotion_that_only_one_voter_has_prevents_no_election),
 		several_test(nor_do_two_voters_that_have_lost_the_promotion_of_the_third),
