@@ -23,6 +23,11 @@ bool look_alone(const struct cluster *cluster)
 	return cluster_alone(cluster);
 }
 
+bool look_replays(const struct cluster *cluster)
+{
+	return !reads_settled(cluster);
+}
+
 bool look_stands(const struct cluster *cluster)
 {
 	return cluster->started && core_role(cluster->core) == CORE_CANDIDATE;

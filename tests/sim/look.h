@@ -18,6 +18,8 @@ void look_tell_failed_read(struct cluster *cluster, const struct log_read *read)
 bool look_leads(const struct cluster *cluster);
 /* Whether it is the only member. */
 bool look_alone(const struct cluster *cluster);
+/* Whether it has yet to apply entries that it had at its start. */
+bool look_replays(const struct cluster *cluster);
 /* Whether it asks for votes. */
 bool look_stands(const struct cluster *cluster);
 /* Whether it may have forgotten what it had. */

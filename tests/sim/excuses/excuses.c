@@ -157,10 +157,11 @@ static bool has_failed_a_call(const struct node *node)
 	return faulty_disk_fired(node->faulty) && (fired_us == 0 || node->sim->world.now_us < fired_us + RECOVERY_US);
 }
 
-/* After its disk has failed reads, a member goes on refusing only what it holds for damaged. */
+/* After its disk has failed reads, a member goes on refusing only what it holds for damaged. Nobody repairs trimmed
+ * records, and a start shows them again until it has applied their trim. operate/disks.md: such "reads fail with EIO". */
 bool excuses_unreadable(const struct node *node)
 {
-	return schedule_damaged(node) ||
+	return schedule_damaged(node) || (node->whole_us != 0 && node_up(node) && look_replays(node->cluster)) ||
 	       ((has_failed_a_call(node) || waits_outage(node)) &&
 	        since(&of(node)->blind, ago(node->sim, EXCUSES_STALE_US))) ||
 	       node->waits.outage_until_us > node->sim->world.now_us ||
