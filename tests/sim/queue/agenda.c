@@ -111,7 +111,9 @@ static const char *why_wrong_successor(struct sim *sim, const struct check_reade
 		now_ns = MAX(now_ns, times_leader_ns(sim, last->since_us));
 	if (releases || slip->time_ns <= (woken ? now_ns + AGENDA_ROUNDING_NS : 0))
 		return NULL;
-	if (agenda_is_woken(reader, last))
+	/* A job without attempts left waits for no pause, but for its dead letter. So a wake leaves it as it is. */
+	const bool spent = reader->delivery.attempts != 0 && slip->failures >= reader->delivery.attempts;
+	if (agenda_is_woken(reader, last) && !spent)
 		return excuses_set_back(sim, last->entry) ? NULL : "undoes a wake";
 	return agenda_is_lengthened(sim, last, slip->time_ns) ? "lengthens its wait" : NULL;
 }
