@@ -151,7 +151,7 @@ static void each_check_must_judge_nine_cases_in_ten(void **state)
 	free(text);
 	shares_weigh(&sim.counts.shares);
 	assert_int_equal(report(&sim.counts, &text), 1);
-	assert_non_null(strstr(text, "89.9 %         32  a confirmed wake is stored: judged too rarely\n"));
+	assert_non_null(strstr(text, "89.9 %          8  a confirmed wake is stored: judged too rarely\n"));
 	free(text);
 }
 

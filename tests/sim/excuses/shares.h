@@ -17,7 +17,7 @@
 struct sim;
 
 #define SHARES_PERCENT_MIN 90U
-#define SHARES_LIFE_MAX 32U
+#define SHARES_LIFE_MAX 8U
 
 /* The name, and what a case is and must show. */
 #define SHARES(X)                                                                                                      \

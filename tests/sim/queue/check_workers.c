@@ -261,7 +261,9 @@ static void check_order(const struct worker *worker)
 	struct sim *sim = worker->sim;
 	const struct service_take *take = &worker->take;
 	const struct check_reader *reader = &sim->check.readers[take->reader];
-	const bool changes = reader->unordered && excuses_open_at(sim, reader->delivery_entry, worker->asked_us);
+	/* A worker that resumes is given nothing. It got its record in order, before the reader was moved back. */
+	const bool changes = (reader->unordered && excuses_open_at(sim, reader->delivery_entry, worker->asked_us)) ||
+	                     (worker->resumes && worker->asked_us < reader->moved_us);
 	if (reader->delivery.in_flight > 1 || !shares_judge(sim, SHARE_ORDER, changes))
 		return;
 	for (uint64_t at = reader->offset; at < take->offset; at++)
