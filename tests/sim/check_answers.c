@@ -174,8 +174,8 @@ static bool well_refused(const struct check_append *append, int status)
 		                           append->sent_us);
 	case -ENODATA:
 		return append->of->key_count == 0 && has_rule(append, EXCUSES_COMPACT);
-	case -EDQUOT:
-		return space_may_refuse(append->node, append->log, append->sent_us);
+	case -EDQUOT: /* a repeat under a session shares the verdict on an earlier try that is still pending */
+		return space_may_refuse(append->node, append->log, (append->session.id ? append->of : append)->sent_us);
 	case -ERANGE: /* an age would drop the record before it is due */
 		return append->of->due_time.ns != 0 && has_rule(append, EXCUSES_AGE);
 	case -ENOSPC:

@@ -158,8 +158,11 @@ static bool is_right(const struct keys_read *asked, const struct check_log *log,
 			return read->kind == SERVICE_RANGE ? is_range(asked, log) : is_found_by_time(asked, log);
 		return is_state(asked, log, status);
 	case -ENOENT:
+		/* guide/guarantees.md: a member "whose damage hides where a log ends, goes on serving what it has". */
 		if (read->kept)
-			return read->kind == SERVICE_RANGE && read->offset >= check_end_at(log, asked->since);
+			return read->kind == SERVICE_RANGE &&
+			       (read->offset >= check_end_at(log, asked->since) ||
+			        (!read->fresh && schedule_damaged(node) && look_logs_lost(node->cluster)));
 		return is_state(asked, log, status);
 	case -ESTALE:
 		return read->kind == SERVICE_RANGE && read->offset < log->era.start;
