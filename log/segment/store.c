@@ -76,10 +76,10 @@ bool store_has_dropped(const struct store_history *history, uint32_t chain)
 
 int store_read_blank(struct log_disk *disk, int handle, bool *blank)
 {
-	unsigned char magic[sizeof STORE_MAGIC];
+	unsigned char bytes[STORE_BLANK_SIZE];
 	const uint64_t missed = pages_missed();
-	const ssize_t count = pages_read(disk, handle, magic, sizeof magic, 0, true);
-	*blank = count >= 0 && pages_missed() == missed && are_zeros(magic, (size_t)count);
+	const ssize_t count = pages_read(disk, handle, bytes, sizeof bytes, 0, true);
+	*blank = count >= 0 && pages_missed() == missed && are_zeros(bytes, (size_t)count);
 	return count < 0 ? (int)count : 0;
 }
 

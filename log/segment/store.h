@@ -39,6 +39,7 @@ enum store_end {
 _Static_assert(STORE_UNREADABLE == 3, "other versions use these numbers, and the next bit is the flag near");
 
 #define STORE_DROPPED_MAX 4U /* dropped frames that a store's history names */
+#define STORE_BLANK_SIZE (32U << 10)
 #define STORE_SLOT_USED 144U /* bytes at the beginning of a mark's slot; zeros follow, up to its checksum */
 
 /* What a store has held besides its frames. All zeros: nothing is known. */
@@ -64,7 +65,8 @@ struct store_mark {
 
 void store_note_dropped(struct store_history *history, uint32_t chain);
 bool store_has_dropped(const struct store_history *history, uint32_t chain);
-/* Finds out whether a store that is about to be used has only zeros. A reused one still has its head. */
+/* Finds out whether a store that is about to be used has only zeros. A reused one still has its head. One whose
+ * first write was torn may have lost that, so this reads STORE_BLANK_SIZE bytes. */
 int store_read_blank(struct log_disk *disk, int handle, bool *blank);
 
 /* Fills the first page: the head for a segment that follows base, and a mark that nothing is durable yet. */

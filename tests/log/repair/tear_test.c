@@ -1,5 +1,6 @@
 /* Damage to the last write is proven, and a tear never passes for it. */
 #include <errno.h>
+#include <fcntl.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -278,6 +279,21 @@ static void and_after_a_cut(void **state)
 	assert_int_equal(start(with_garbage(last.begin + 200, 64)), DAMAGED);
 }
 
+static void a_store_whose_first_write_was_torn_is_not_blank(void **state)
+{
+	static unsigned char bytes[3 * PAGE];
+	struct log_disk *door = memory_disk_door(disk);
+	for (unsigned char left = 0; left < 2; left++) {
+		bool blank;
+		bytes[2 * PAGE] = left;
+		memory_disk_put(disk, "log/torn", bytes, sizeof bytes);
+		const int handle = door->open(door, "log/torn", O_RDONLY);
+		assert_int_equal(store_read_blank(door, handle, &blank), 0);
+		assert_int_equal(blank, left == 0);
+		door->close(door, handle);
+	}
+}
+
 /* Replaces entries 2 and 3, and then lets the disk lose that write. */
 static void bring_back_cut_frames(void)
 {
@@ -338,6 +354,7 @@ int main(void)
 		TEST(a_start_moves_the_mark_over_the_frames_that_it_keeps),
 		TEST(a_store_stays_blank_after_a_tear),
 		TEST(and_after_a_cut),
+		TEST(a_store_whose_first_write_was_torn_is_not_blank),
 		TEST(a_check_of_the_running_log_finds_a_cut_frame_that_is_back),
 		TEST(a_cut_frame_that_the_disk_brings_back_is_damage),
 	};
