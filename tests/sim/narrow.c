@@ -33,16 +33,22 @@ void narrow_check_sent(const struct node *from, const struct node *to, const str
 {
 	struct narrow *narrow = &from->sim->trial.narrow;
 	bool *sent = &narrow->sent[from->index][to->index];
+	const uint64_t rate = from->sim->net.links[from->index][to->index].rate;
+	/* Only the parts of an append count as heartbeats. For a large answer, such as a list of waiting jobs,
+	 * operate/sizing.md has: "a leader must deliver 32 KiB per election timeout". */
+	if (narrow->on && message->type == MESSAGE_RESULT && rate != 0 && message->size > rate * CLUSTER_ELECTION_MS)
+		narrow->excused = true;
 	/* The leader has deleted entries whose acknowledgements are still on the link. A base restarts the stream. */
 	if (message->type == MESSAGE_INSTALL) {
 		*sent = false;
-		if (narrow->on && from->sim->net.links[from->index][to->index].rate != 0)
+		if (narrow->on && rate != 0)
 			narrow->snapshot = true;
 	}
 	if (!narrow->on || message->term != narrow->term || message->size < LARGE_SIZE ||
 	    (message->type != MESSAGE_FORWARD && message->type != MESSAGE_APPEND))
 		return;
-	if (*sent)
+	/* A member whose answer waits behind a snapshot forwards its batch again. */
+	if (*sent && !narrow->snapshot)
 		world_break(&from->sim->world, "trial narrow: %s sends an append twice", from->name);
 	*sent = true;
 }

@@ -7,7 +7,7 @@
 #include "tests/sim/net.h"
 
 struct narrow {
-	bool excused;  /* the leader hands over, for its clock or for Kafka */
+	bool excused;  /* the leader may lose its term */
 	bool on;       /* the trial is under way */
 	bool snapshot; /* one follows the append over a narrow link */
 	unsigned ticks;

@@ -87,8 +87,10 @@ static void await_goals(struct sim *sim)
 	const struct machine_members *members = &sim->check.machine.members;
 	const char *why;
 	goals_readers(sim, UINT32_MAX, sim->check.last);
+	/* The operator asks for a pass again only once all else has settled. */
 	for (uint32_t id = 0; id < sim->check.log_count; id++)
-		goals_pass(sim, id, sim->check.logs[id].pass_asked);
+		if (sim->check.logs[id].pass_asked_us + SETTLE_US / 4 > sim->world.now_us)
+			goals_pass(sim, id, sim->check.logs[id].pass_asked);
 	for (size_t i = 0; i < members->count; i++) {
 		const struct node *node = check_find(sim, members->members[i].id);
 		if (node != NULL && !check_recovered(sim, &members->members[i], &why))

@@ -158,7 +158,7 @@ static bool has_failed_a_call(const struct node *node)
 }
 
 /* After its disk has failed reads, a member goes on refusing only what it holds for damaged. Nobody repairs trimmed
- * records, and a start shows them again until it has applied their trim. operate/disks.md: such "reads fail with EIO". */
+ * records, and a start shows them again until it has applied their trim. operate/disks.md: "reads fail with EIO". */
 bool excuses_unreadable(const struct node *node)
 {
 	return schedule_damaged(node) || (node->whole_us != 0 && node_up(node) && look_replays(node->cluster)) ||

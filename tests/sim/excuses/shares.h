@@ -5,8 +5,8 @@
  * user's committed setting lifts a promise, as a retention does, there is no case.
  *
  * --coverage fails if a check has judged less than 90 % of its cases, or had none. Some cases are rare, so it needs
- * several thousand seeds. A single life can have most of them, and would then decide the share. So the cases of one life
- * together weigh no more than SHARES_LIFE_MAX. */
+ * several thousand seeds. A single life can have most of them, and would then decide the share. So the cases of one
+ * life together weigh no more than SHARES_LIFE_MAX. */
 #ifndef CLOG_TESTS_SIM_EXCUSES_SHARES_H
 #define CLOG_TESTS_SIM_EXCUSES_SHARES_H
 
