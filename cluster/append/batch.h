@@ -85,9 +85,9 @@ struct batch {
 
 	/* The conditions under which the batch may be appended. */
 	uint32_t level;                          /* the cluster level that it needs before it is sent; 0: any */
-	enum batch_overtaken overtaken;          /* unless BATCH_IN_TIME, it does not raise that level */
 	uint64_t expected;                       /* the offset that its first record must get, or SERVICE_ANYWHERE */
 	bool by_key;                             /* instead, its keys must be unchanged from `expected` on */
+	enum batch_overtaken overtaken;          /* unless BATCH_IN_TIME, it does not raise the level */
 	uint64_t locks[SERVICE_APPEND_LOCKS];    /* tokens of the locks that must be held; 0: none */
 	uint64_t deadline;                       /* when it expires, in monotonic ms */
 	uint64_t removed_deadline;               /* a further deadline in ms, while this member is removed */

@@ -34,7 +34,7 @@ uint32_t lock_lease_op(struct service *service)
 	struct cluster *cluster = cluster_of(service);
 	struct session_member *session = &cluster->locks.member.session;
 	const uint64_t lease_ms = cluster_timeouts_ms(cluster, LOCKS_LEASE_AT_MEMBER), now_ms = cluster_now(cluster);
-	/* The only member is a majority, so it renews its own lease. That lease still counts after another has joined. */
+	/* The only member is a majority, so it renews its own lease. That still counts after another has joined. */
 	if (cluster_alone(cluster))
 		session->renewed_ms = now_ms;
 	return (uint32_t)session_member_left_ms(session, lease_ms - CHECK_MS, now_ms);

@@ -53,7 +53,8 @@ void ballot_complete_message(const struct cluster *cluster, uint64_t to, struct 
 	const struct machine *machine = &cluster->machine;
 	if (message->type == MESSAGE_VOTE) {
 		const bool promoted = needs_earlier_voters(cluster) && !cluster->machine_broken &&
-		                      machine_is_voter(&machine->members, to) && !machine_is_voter(&machine->before, to);
+		                      machine_is_voter(&machine->members, to) &&
+		                      !machine_is_voter(&machine->before, to);
 		message->vote.conditional = true;
 		message->vote.promoted_after = promoted ? machine->before.entry : 0;
 	} else if (message->type == MESSAGE_VOTE_RESULT) {
@@ -90,7 +91,8 @@ static void give(struct cluster *cluster, const struct message *vote)
  * This member cannot stand, so if it refused its vote, no election that needs every voter could succeed.
  *
  * A conditional vote is safe. It counts only if all voters of the previous configuration vote too. This member's later
- * entries were proposed under that configuration, so if they are committed, one of those voters has them and refuses. */
+ * entries were proposed under that configuration, so if they are committed, one of those voters has them and
+ * refuses. */
 static bool misses_promotion(const struct cluster *cluster, const struct message_vote *request,
                              const struct log_tail *tail)
 {

@@ -167,7 +167,7 @@ void peer_send_to(struct cluster *cluster, const char *address, const struct mes
 void peer_send_core(void *arg, uint64_t id, const struct message *message);
 /* Sends each peer as many of its queued messages and entries as possible. */
 void peers_pump(struct cluster *cluster);
-/* Call it when this member becomes leader. Only a leader hears of full disks, so its reports are from an earlier term. */
+/* Call it when this member becomes leader. Only a leader hears of full disks, so its reports are outdated. */
 void peers_forget_disks(struct cluster *cluster);
 void peer_mark_lost(struct peer *peer, bool lost);
 /* The disk_send callback for frames that were read for a peer: sends them. */

@@ -135,8 +135,8 @@ int room_admit_copy(struct cluster *cluster, uint32_t size, bool moves)
 		rc = room_admit(cluster, size);
 	if (rc == 0)
 		cluster->storage.copy_entry = cluster->machine.entry + 1;
-	/* Hand over now: another voter may have room, and no append may come along to trigger the hand-over. If all disks
-	 * are full, one with a larger reserve can still make the move that frees them. */
+	/* Hand over now: another voter may have room, and no append may come along to trigger the hand-over. If all
+	 * disks are full, one with a larger reserve can still make the move that frees them. */
 	if (rc == -ENOSPC && !members_full(cluster) && !cluster_alone(cluster))
 		members_hand_over(cluster);
 	else if (rc == -ENOSPC && moves && !has_headroom(cluster, LOG_HEADROOM_MOVES))

@@ -95,7 +95,7 @@ static bool has_later_term_at_3(struct several *all, void *term)
 	return log_term(harm_cluster(3)->log, log_durable(harm_cluster(3)->log)) > *(uint64_t *)term;
 }
 
-/* Node 0 has the longest log of the voters, and counts node 3 as one of them. That has a later log, but cannot stand. */
+/* Node 0 has the longest log of the voters, and counts node 3 as one. That has a later log, but cannot stand. */
 static void a_promotion_that_only_one_voter_has_prevents_no_election(void **state)
 {
 	struct told promote = {.command = {.kind = SERVICE_SET_ROLE, .role = SERVICE_VOTER}};

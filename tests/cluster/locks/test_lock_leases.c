@@ -188,7 +188,7 @@ static void a_member_that_is_cut_off_tells_its_holder_before_the_lock_passes_on(
 	assert_int_equal(locked_put(1, &first, "late"), -ENOLCK);
 }
 
-/* The leader hears at once that the member has ended the lock, but a holder that is cut off from the member does not. */
+/* The leader hears at once that the member has ended the lock, but a holder that is cut off from it does not. */
 static void a_lock_whose_lease_lapses_is_safe_for_as_long_as_promised(void **state)
 {
 	for (uint64_t phase_ms = 0; phase_ms < CHECK_MS; phase_ms += 30) {
