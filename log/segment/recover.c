@@ -7,6 +7,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
+#include <sys/param.h>
 
 struct walk {
 	struct recovery *recovery;
@@ -162,11 +163,13 @@ static int pass_over(struct walk *walk)
 		                    (uint32_t)(after.stream_size - walk->scan.tail.stream_size), (uint32_t)position);
 	if (rc == 0)
 		rc = tell_damage(walk, &after, position);
+	/* The term before the first entry is 0, which Raft would take for a missing entry. */
+	const uint64_t guess = MAX(walk->scan.tail.term, 1);
 	if (rc == 0)
-		rc = tell_entries(recovery, walk->scan.tail.entry + 1, after.entry - 1, walk->scan.tail.term, LOG_RECORDS);
+		rc = tell_entries(recovery, walk->scan.tail.entry + 1, after.entry - 1, guess, LOG_RECORDS);
 	/* The goal knows its term. A log that seemed to end in an earlier one would vote for a candidate that lacks entries. */
 	if (rc == 0)
-		rc = tell_entries(recovery, after.entry, after.entry, after.term, LOG_RECORDS);
+		rc = tell_entries(recovery, after.entry, after.entry, MAX(after.term, guess), LOG_RECORDS);
 	if (rc != 0)
 		return rc;
 	walk->scan.tail = after;

@@ -19,7 +19,7 @@ struct recovery {
 	uint64_t goal_position; /* of its end, 0 when not known */
 	bool beyond;            /* go on past the goal, to the last valid frame */
 	/* Called for each entry, in order: its term and type; those without a header have LOG_RECORDS, and the term before
-	 * them, unless they are the goal. NULL allowed. Non-zero ends the recovery with that. */
+	 * them or 1, unless they are the goal. NULL allowed. Non-zero ends the recovery with that. */
 	int (*entry_cb)(uint64_t entry, uint64_t term, enum log_type type, void *arg);
 	/* Called for each stretch that is damaged. NULL allowed; likewise. */
 	int (*damage_cb)(const struct log_damage *damage, void *arg);

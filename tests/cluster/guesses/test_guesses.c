@@ -235,6 +235,33 @@ static void guessed_entries_before_one_of_the_leaders_own_term_stay(void **state
 	assert_false(probation_on(harm_cluster(2)));
 }
 
+/* Nothing is repaired, and each append to node 1 is one that repeats the first entry. */
+static bool repeat_first_entry(struct several *all, size_t from, size_t to, struct message *message)
+{
+	if (to != 1 || message->type != MESSAGE_APPEND)
+		return lose_repairs(all, from, to, message);
+	message->append = (struct message_append){.count = 1};
+	message->data = memory_disk_bytes(guess_disk(from), STORE, &(size_t){0}) + guess_place(from, 1);
+	message->size = (size_t)(guess_place(from, 2) - guess_place(from, 1));
+	return false;
+}
+
+static void a_hidden_first_entry_is_not_taken_for_missing(void **state)
+{
+	several_found_warm(&several, 3);
+	const uint64_t offset = several_append(&several, 0, "precious");
+	several_pass(&several, 2 * CLUSTER_IDLE_MS);
+	several_kill(&several, 1);
+	guess_flip(1, 1, 20);
+	several.filter = repeat_first_entry;
+	several_open(&several, 1);
+	several_pass(&several, 500);
+	assert_int_equal(harm_cluster(1)->failure, 0);
+	assert_int_equal(core_term_of(harm_cluster(1)->core, 1), 1);
+	several.filter = NULL;
+	guess_expect_all_whole(offset, "precious");
+}
+
 /* ---- The vote ---- */
 
 static void a_vote_survives_the_loss_of_its_write(void **state)
@@ -265,6 +292,7 @@ int main(void)
 		several_test(a_member_that_cuts_guessed_terms_helps_to_elect_nobody_who_lacks_them),
 		several_test(it_needs_no_third_member_to_get_them_back),
 		several_test(guessed_entries_before_one_of_the_leaders_own_term_stay),
+		several_test(a_hidden_first_entry_is_not_taken_for_missing),
 		several_test(a_vote_survives_the_loss_of_its_write),
 	};
 	member_hush();
