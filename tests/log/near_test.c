@@ -357,6 +357,26 @@ static void no_crash_passes_for_damage(void **state)
 	outcomes_finish(&outcomes);
 }
 
+/* A frame overwrites the beginning of an old cell, and is cut. Then a write over the rest of that cell is torn. */
+static void nor_does_a_tear_over_a_partly_wiped_cell(void **state)
+{
+	struct outcomes outcomes = {.judge = judge};
+	append(44, 160);
+	const size_t cell = near_position(head().position), overhead = ends[44] - ends[43] - 160;
+	while (ends[durable] + 600 < cell)
+		append(1, 160);
+	append(1, (uint32_t)(cell + 40 - ends[durable] - overhead));
+	assert_int_equal(ends[durable], cell + 40);
+	truncate_at(durable);
+	dice_init(&outcomes.dice, dice_next(&dice));
+	memory_disk_watch(disk, outcomes_watch, &outcomes);
+	append(1, 1000);
+	memory_disk_watch(disk, NULL, NULL);
+	assert_true(outcomes.states > 10);
+	assert_int_equal(outcomes.failures, 0);
+	outcomes_finish(&outcomes);
+}
+
 static void no_crash_of_that_start_makes_a_lost_end_of_a_lost_cell(void **state)
 {
 	struct outcomes outcomes = {.judge = judge};
@@ -390,6 +410,7 @@ int main(void)
 		TEST(an_older_slot_whose_cell_is_under_frames_does_not_keep_an_only_voter_from_starting),
 		TEST(a_reader_sees_all_rounds_but_the_last),
 		TEST(no_crash_passes_for_damage),
+		TEST(nor_does_a_tear_over_a_partly_wiped_cell),
 		TEST(no_crash_of_that_start_makes_a_lost_end_of_a_lost_cell),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
