@@ -172,7 +172,7 @@ void mend_look(struct cluster *cluster)
 		forget_base(mend);
 	}
 	if (cluster_alone(cluster) || count == 0 || mend->job != NULL || cluster->failure != 0 ||
-	    slow_awaits_records(cluster, mend->asked_ms, FETCH_MS))
+	    slow_awaits_records(cluster, mend->asked_ms, cluster->peers.fetch_ms, FETCH_MS))
 		return;
 	/* A stretch that nobody has must not keep the others from being repaired. */
 	damage += (mend->tries / MEND_TRIES + mend->uncommitted_tries / MEND_TRIES) % count;

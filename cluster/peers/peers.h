@@ -139,7 +139,8 @@ struct peers {
 	struct peer all[PEERS_MAX];
 	size_t count;
 	uint64_t sent_number; /* the sequence number of the last message sent */
-	uint64_t answer_ms;   /* when a part of a FETCH_RESULT or REFILL_RESULT last came */
+	uint64_t fetch_ms;    /* when a part of a FETCH_RESULT last came */
+	uint64_t refill_ms;   /* and one of a REFILL_RESULT */
 	struct pace pace;
 	struct held held;
 	struct refresh refresh;
@@ -223,8 +224,9 @@ void slow_note(struct cluster *cluster, struct peer *peer, const struct message 
 /* Returns the time from which a member counts as silent, if it was last heard at heard_ms. Time in which records
  * delayed its messages does not count, up to an append's deadline. Member 0 means any member. */
 uint64_t slow_since(const struct cluster *cluster, uint64_t member, uint64_t heard_ms);
-/* Whether to go on waiting for the records that were asked of a peer, instead of asking again. */
-bool slow_awaits_records(const struct cluster *cluster, uint64_t asked_ms, uint64_t wait_ms);
+/* Whether to go on waiting for the records that were asked of a peer, instead of asking again. A part of that answer
+ * last came at part_ms. Other answers must not count, since they may never end. */
+bool slow_awaits_records(const struct cluster *cluster, uint64_t asked_ms, uint64_t part_ms, uint64_t wait_ms);
 
 /* ---- sender.c ---- */
 

@@ -23,8 +23,10 @@ void slow_note(struct cluster *cluster, struct peer *peer, const struct message 
 		peer->alive_ms = now_ms;
 	if (slow_is_bulk(message->type) && (!whole || message->size > 0) && peer->alive_ms != 0 && now_ms > overdue_ms)
 		peer->slow_ms = now_ms;
-	if (!whole && (message->type == MESSAGE_FETCH_RESULT || message->type == MESSAGE_REFILL_RESULT))
-		cluster->peers.answer_ms = now_ms;
+	if (!whole && message->type == MESSAGE_FETCH_RESULT)
+		cluster->peers.fetch_ms = now_ms;
+	if (!whole && message->type == MESSAGE_REFILL_RESULT)
+		cluster->peers.refill_ms = now_ms;
 }
 
 uint64_t slow_since(const struct cluster *cluster, uint64_t member, uint64_t heard_ms)
@@ -36,7 +38,7 @@ uint64_t slow_since(const struct cluster *cluster, uint64_t member, uint64_t hea
 	return MIN(since_ms, heard_ms + cluster->deadline_ms);
 }
 
-bool slow_awaits_records(const struct cluster *cluster, uint64_t asked_ms, uint64_t wait_ms)
+bool slow_awaits_records(const struct cluster *cluster, uint64_t asked_ms, uint64_t part_ms, uint64_t wait_ms)
 {
-	return cluster_now(cluster) < MAX(slow_since(cluster, 0, asked_ms), cluster->peers.answer_ms) + wait_ms;
+	return cluster_now(cluster) < MAX(slow_since(cluster, 0, asked_ms), part_ms) + wait_ms;
 }

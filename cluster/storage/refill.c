@@ -104,7 +104,8 @@ bool refill_ask(struct cluster *cluster, const struct spans *spans)
 	                   (installs && !catalog_active(&refill->floors));
 	if (lacks)
 		reclaim_soon(cluster, RECLAIM_AGAIN_MS);
-	if (lacks && (refill->asked_ms == 0 || !slow_awaits_records(cluster, refill->asked_ms, RECLAIM_AGAIN_MS))) {
+	if (lacks && (refill->asked_ms == 0 ||
+	              !slow_awaits_records(cluster, refill->asked_ms, cluster->peers.refill_ms, RECLAIM_AGAIN_MS))) {
 		refill->asked_ms = cluster_now(cluster);
 		if (!installs && lacking.count > 0)
 			tell_lack(cluster, &lacking.all[0]);

@@ -86,6 +86,31 @@ static void a_member_that_was_away_and_a_new_one_get_the_archive(void **state)
 	}
 }
 
+/* Before each message, node 2 gets a part of an answer about damaged entries. Loses lost_count about the archive. */
+static bool answer_in_parts(struct several *all, size_t from, size_t to, struct message *message)
+{
+	struct message part = *message;
+	part.type = MESSAGE_FETCH_RESULT;
+	if (to == 2)
+		cluster_arriving(several_cluster(all, to), &part);
+	const bool lost = message->type == MESSAGE_REFILL_RESULT && all->lost_count > 0;
+	all->lost_count -= lost;
+	return lost;
+}
+
+static void other_answers_do_not_keep_it_from_asking_again(void **state)
+{
+	found(3);
+	several_kill(&several, 2);
+	churn(40);
+	several.lost_count = 1;
+	several.filter = answer_in_parts;
+	several_open(&several, 2);
+	several_agree(&several);
+	assert_int_equal(several.lost_count, 0);
+	expect_all(2);
+}
+
 static void damage_is_repaired_from_the_archive_of_another_member(void **state)
 {
 	struct sent sent;
@@ -443,6 +468,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		several_test(a_quiet_log_does_not_keep_the_segments_of_a_busy_one),
 		several_test(a_member_that_was_away_and_a_new_one_get_the_archive),
+		several_test(other_answers_do_not_keep_it_from_asking_again),
 		several_test(damage_is_repaired_from_the_archive_of_another_member),
 		several_test(a_reader_that_has_filled_the_disks_frees_them_by_reading),
 		several_test(the_disk_holds_twice_what_is_alive_at_most_and_old_bytes_are_copied_about_once),
