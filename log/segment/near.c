@@ -88,8 +88,6 @@ bool near_may_be_cell(uint64_t position, const unsigned char *bytes, uint32_t si
 {
 	const uint32_t begin = position % LOG_CELL_SLOT_SIZE, checksum = LOG_CELL_SLOT_SIZE - 4;
 	const uint32_t from = MAX(begin, STORE_SLOT_USED), to = MIN(begin + size, checksum);
-	/* A truncation wipes the beginning of a slot if the frames that it cuts had reached it. */
-	const bool begins = begin > 0 || memcmp(bytes, "CELL", 4) == 0 || are_zeros(bytes, 4);
-	return position % PAGES_SIZE >= PAGES_SIZE - LOG_CELL_SIZE && begins &&
+	return position % PAGES_SIZE >= PAGES_SIZE - LOG_CELL_SIZE && (begin > 0 || memcmp(bytes, "CELL", 4) == 0) &&
 	       (from >= to || are_zeros(bytes + (from - begin), to - from));
 }

@@ -133,7 +133,8 @@ static int truncate_log(struct log *log, uint64_t entry, struct log_job *job)
 		job->segment = NULL;
 		return rc;
 	}
-	job->store_size = MIN(segment->position + NEAR_STOP_SIZE, segment->there);
+	/* The wipe ends with a whole slot, since the rest of an old near cell would pass for damage. */
+	job->store_size = MIN(roundup(segment->position + FRAME_HEADER_SIZE, LOG_CELL_SLOT_SIZE), segment->there);
 	drop_pending(log, entry);
 	cut_segment(log, segment, &tail);
 	job->cell = segment->mark;
