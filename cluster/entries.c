@@ -224,6 +224,8 @@ static int cut(struct cluster *cluster, uint64_t first)
 		return -EBADMSG;
 	}
 	guesses_drop(cluster, first);
+	/* The writer saves this before the cut, or a start would take the empty log for a lost one. */
+	cluster->vote.has_log = cluster->vote.has_log && first > 1;
 	int rc = log_truncate_begin(cluster->log, first, &job, &err);
 	if (rc != 0)
 		return rc;

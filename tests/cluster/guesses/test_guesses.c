@@ -235,6 +235,36 @@ static void guessed_entries_before_one_of_the_leaders_own_term_stay(void **state
 	assert_false(probation_on(harm_cluster(2)));
 }
 
+static void a_member_that_has_cut_all_its_entries_starts_again(void **state)
+{
+	several_found_warm(&several, 3);
+	several_elect(&several, 1);
+	const uint64_t offset = several_append(&several, 1, "precious"), last = guess_last(1);
+	struct told change = {
+		.command = {.kind = SERVICE_SET_ROLE, .member = several.nodes[2].id, .role = SERVICE_STANDBY}};
+	several_isolate(&several, 1, true);
+	several_tell(&several, 1, &change);
+	several_pass(&several, 2 * CLUSTER_IDLE_MS);
+	several_kill(&several, 1);
+	for (uint64_t entry = last; entry > 0; entry--)
+		guess_flip(1, entry, 20);
+	several.filter = lose_repairs;
+	several_append(&several, several_lead(&several), "next");
+	several_isolate(&several, 1, false);
+	several_open(&several, 1);
+	for (int i = 0; guess_last(1) > 0 || harm_cluster(1)->writer.next != NULL; i++) {
+		assert_in_range(i, 0, 100000);
+		if (!several_step(&several))
+			host_pass(&several_member(&several, several_lead(&several))->host, 10);
+	}
+	host_run_write(&several_member(&several, 1)->host);
+	several_kill(&several, 1);
+	several_open(&several, 1);
+	assert_true(guess_last(1) == 0 && probation_on(harm_cluster(1)));
+	several.filter = NULL;
+	guess_expect_all_whole(offset, "precious");
+}
+
 /* Nothing is repaired, and each append to node 1 is one that repeats the first entry. */
 static bool repeat_first_entry(struct several *all, size_t from, size_t to, struct message *message)
 {
@@ -292,6 +322,7 @@ int main(void)
 		several_test(a_member_that_cuts_guessed_terms_helps_to_elect_nobody_who_lacks_them),
 		several_test(it_needs_no_third_member_to_get_them_back),
 		several_test(guessed_entries_before_one_of_the_leaders_own_term_stay),
+		several_test(a_member_that_has_cut_all_its_entries_starts_again),
 		several_test(a_hidden_first_entry_is_not_taken_for_missing),
 		several_test(a_vote_survives_the_loss_of_its_write),
 	};
