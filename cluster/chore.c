@@ -91,6 +91,8 @@ void chore_done(struct cluster *cluster, struct log_job *job)
 		cluster_check(cluster, guesses_load_terms(cluster), "out of memory while reloading the repaired log");
 		groups_rosters_mended(cluster);
 	}
+	if (rc == 0 && cluster->logs.failed_trim != 0 && !catalog_active(&cluster->logs.served))
+		served_trim_only(cluster, cluster->logs.failed_trim);
 	const struct log_damage *damage;
 	/* Among many logs no segment goes while the first one has lost its state. */
 	const bool lacks = cluster->machine_broken || cluster->logs.served.lost ||

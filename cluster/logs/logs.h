@@ -28,6 +28,7 @@ struct logs {
 	unsigned disk_reads;                            /* users' reads that are running on other threads */
 	struct record_read *queued_reads, *last_queued; /* users' reads that wait for a free thread */
 	struct record_read *waiting_reads; /* reads that wait to learn whether their record is committed or trimmed */
+	uint64_t failed_trim;              /* the offset of a served_trim_only to try again after a chore; 0: none */
 	struct log_tail opened;            /* the log's end at startup, lowered by later truncations */
 	uint64_t told_offset;              /* the applied end of the Raft log when watchers were last woken */
 	uint64_t told_first;               /* the default log's first offset when watchers were last woken */

@@ -125,8 +125,10 @@ void served_trim_only(struct cluster *cluster, uint64_t offset)
 	if (offset > cluster->applied.next_offset)
 		offset = cluster->applied.next_offset;
 	int rc = log_trim(cluster->log, offset, &err);
-	if (rc != 0)
+	if (rc != 0 && offset != cluster->logs.failed_trim)
 		observe_event(OBSERVE_WARNING, "trim_failed", OBSERVE_TEXT("error", err.text));
+	if (offset >= cluster->logs.failed_trim)
+		cluster->logs.failed_trim = rc != 0 ? offset : 0;
 	log_begin(cluster->log, &first_offset, &stream_begin);
 	if (first_offset == offset)
 		log_archive_trim(cluster->log, SERVICE_DEFAULT_LOG, first_offset, stream_begin);

@@ -362,7 +362,9 @@ static void give_up(struct cluster *cluster, const struct message *message)
 			keep_base(cluster, machine.entry, message);
 	}
 	machine_finish(&machine);
-	reclaim_give_up(cluster, cluster->peers.mend.next_entry);
+	reclaim_give_up(cluster, mend->next_entry);
+	/* Members may end their segments at different entries, so this one may still be written. */
+	log_roll(cluster->log, mend->next_entry);
 }
 
 void mend_receive(struct cluster *cluster, const struct message *message)

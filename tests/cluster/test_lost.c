@@ -83,6 +83,43 @@ static void damage_to_trimmed_records_of_the_only_log_does_not_count(void **stat
 	assert_false(mend_damaged(harm_cluster(0)));
 }
 
+static void a_trim_that_finds_no_index_is_tried_again(void **state)
+{
+	several_found(&several, 1);
+	several_fill(&several, 0, 100, 2000);
+	several_pass(&several, 1000);
+	harm_restart(0);
+	memory_disk_fail_reads(several_member(&several, 0)->memory, "");
+	assert_int_equal(several_trim(&several, 0, 52), 0);
+	assert_int_equal(many_log(0, 0).first_offset, 0);
+	memory_disk_fail_reads(several_member(&several, 0)->memory, NULL);
+	harm_scrub_often(0);
+	several_pass(&several, 3 * HARM_PERIOD_MS);
+	assert_int_equal(many_log(0, 0).first_offset, 52);
+}
+
+static void a_damaged_last_segment_ends_early_if_the_others_have_archived_it(void **state)
+{
+	struct sent sent;
+	several_found(&several, 2);
+	harm_quiet = many_create(0, "quiet");
+	const uint32_t busy = many_create(0, "busy");
+	assert_int_equal(MANY(0, RETAIN, .log = busy, .retain.bytes = 4000), 0);
+	several.options.segment_size *= 64;
+	several_join(&several, 2);
+	many_send_text(0, &sent, harm_quiet, "precious");
+	assert_int_equal(several_answer(&several, &sent), 0);
+	many_fill(0, busy, 200, 2000);
+	several_pass(&several, 3000);
+	many_rot(2, ".store", "precious", 0);
+	harm_restart(2);
+	several_pass(&several, 3 * FETCH_MS);
+	many_fill(0, busy, 1, 20);
+	several_pass(&several, SEVERAL_LONG_MS);
+	assert_false(mend_damaged(harm_cluster(2)));
+	many_expect_text(2, harm_quiet, 0, "precious");
+}
+
 static void the_checkpoint_has_the_offsets_that_damaged_runs_hide(void **state)
 {
 	rot_record(true, ".store", strlen("precious"));
@@ -413,6 +450,8 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		several_test(damage_to_trimmed_records_of_the_only_log_does_not_count),
+		several_test(a_trim_that_finds_no_index_is_tried_again),
+		several_test(a_damaged_last_segment_ends_early_if_the_others_have_archived_it),
 		several_test(corrupt_reads_are_all_counted_and_few_are_told),
 		several_test(a_lost_record_does_not_block_a_join),
 		several_test(a_lost_record_does_not_keep_its_segment),
