@@ -377,6 +377,7 @@ static void check_leader(struct node *node)
 	}
 	check->leaders[check->leader_count++] = (struct check_leader){term, node->id, node->index};
 	node->sim->counts.elections++;
+	node->sim->trial.elected_us = node->sim->world.now_us;
 	world_trace(&node->sim->world, "%s leads in term %" PRIu64, node->name, term);
 }
 

@@ -261,11 +261,12 @@ static void use(struct sim *sim)
 /* ---- What must hold ---- */
 
 /* Since when the member has taken no append. On crawling disks deadlines pass, and it is enough that the append
- * commits. */
+ * commits. There votes often split, so the election has a bound of its own; ELECTIONS_MAX limits their number. */
 static uint64_t idle_since_us(const struct node *node)
 {
 	const struct trial *trial = &node->sim->trial;
-	const uint64_t us = trial->fault == FAULT_CRAWL ? node->committed_us : node->acknowledged_us;
+	const bool crawls = trial->fault == FAULT_CRAWL;
+	const uint64_t us = crawls ? MAX(node->committed_us, trial->elected_us) : node->acknowledged_us;
 	return us > trial->since_us ? us : trial->since_us;
 }
 
@@ -453,7 +454,8 @@ static bool all_well(const struct sim *sim)
 	for (unsigned i = 0; i < sim->node_count; i++) {
 		const struct node *node = &sim->nodes[i];
 		if (!says_ok(node) || !check_is_member(node) || node->troubled || node_asleep(node) ||
-		    schedule_damaged(node) || look_damaged(node->cluster))
+		    schedule_damaged(node) || look_damaged(node->cluster) ||
+		    (check_has_log(node) && look_applied(node->cluster) < look_commit(node->cluster)))
 			return false;
 	}
 	return sim->schedule.commands == 0;

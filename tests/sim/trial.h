@@ -47,6 +47,7 @@ struct trial {
 	uint64_t since_us, least_us; /* when the fault began, and until when it lasts at least */
 	uint64_t bound_us;           /* a healthy member goes no longer without an append */
 	uint64_t entry, elections;   /* the counts at that time */
+	uint64_t elected_us;         /* when a leader was last elected */
 	uint64_t ticks;
 	uint64_t ok_since_us[NET_NODES_MAX]; /* 0: it does not say ok */
 	bool stops;                          /* a voter is stopped as soon as all say ok */

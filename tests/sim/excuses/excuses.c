@@ -195,7 +195,9 @@ static void look_at_damage(struct node *node)
 	const bool fails = fires || (noted->blind.holds && node->waits.outage_until_us > sim->world.now_us);
 	note(sim, &noted->blind, fails || (has_cause && look_knows_damage(node->cluster)));
 	note(sim, &noted->broken, has_cause && look_lacks_entries(node->cluster));
-	note(sim, &noted->harmed, schedule_damaged(node) || schedule_flawed(node));
+	/* A paused member cannot notice that it is whole again. */
+	note(sim, &noted->harmed,
+	     schedule_damaged(node) || schedule_flawed(node) || (node_asleep(node) && excuses_harmed(node)));
 }
 
 bool excuses_blind_since(const struct sim *sim, uint64_t us)
