@@ -48,6 +48,16 @@ static int tell_terms(struct cluster *cluster)
 	return rc;
 }
 
+/* Reads an entry that damage had hidden. No replay follows a repair of one that the state machine did not need. */
+static void reread(struct cluster *cluster, uint64_t entry)
+{
+	struct log_frame *frame = NULL;
+	if (cluster->started && !log_is_damaged(cluster->log, entry) &&
+	    log_read_rows(cluster->log, entry, &frame, NULL) == 0)
+		entries_reread(cluster, frame);
+	log_frame_unref(frame);
+}
+
 int guesses_load_terms(struct cluster *cluster)
 {
 	/* The only voter compares its entries with nobody's. */
@@ -60,7 +70,11 @@ int guesses_load_terms(struct cluster *cluster)
 		const uint64_t term = log_term(cluster->log, entry);
 		step->guessed = step->guessed && !trusts && term != later_term && !log_shows_term(cluster->log, entry);
 		later_term = step->guessed ? later_term : term;
+		if (step->unread)
+			reread(cluster, entry);
 	}
+	if (cluster->guesses.end_entry != 0)
+		reread(cluster, cluster->guesses.end_entry);
 	return tell_terms(cluster);
 }
 

@@ -69,8 +69,8 @@ struct guesses {
 	bool rebuilt;                     /* Raft has not been given the members since the state machine was rebuilt */
 };
 
-/* Finds the guessed terms, and gives Raft the log's terms. Call it after Raft's start, and after a repair. -ENOMEM.
- * Blocks if there is damage. */
+/* Finds the guessed terms, and gives Raft the log's terms. Call it after Raft's start, and after a repair, whose
+ * entries it reads. -ENOMEM. Blocks if there is damage. */
 int guesses_load_terms(struct cluster *cluster);
 /* Call it before the log is cut at that entry, or replaced by a snapshot that ends there. */
 void guesses_drop(struct cluster *cluster, uint64_t entry);

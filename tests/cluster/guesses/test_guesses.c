@@ -139,6 +139,21 @@ static void a_member_that_lacks_an_applied_entry_confirms_no_end(void **state)
 	assert_int_equal(many_log(1, log).next_offset, 1);
 }
 
+/* The state machine needs no barrier, so no replay follows its repair. */
+static void a_repaired_last_entry_is_applied_without_a_later_one(void **state)
+{
+	several_found_warm(&several, 3);
+	assert_int_equal(propose_entry(harm_cluster(0), LOG_BARRIER, "a note", 6), 0);
+	several_pass(&several, 2 * CLUSTER_IDLE_MS);
+	const uint64_t last = guess_last(1);
+	several_kill(&several, 1);
+	guess_flip_text(1, "a note");
+	several_open(&several, 1);
+	several_pass(&several, SEVERAL_LONG_MS);
+	assert_int_equal(guess_last(1), last);
+	assert_int_equal(harm_cluster(1)->applied.entry, last);
+}
+
 /* ---- Terms ---- */
 
 /* Node 1 leads, and stores a record with node 0 alone. Returns its offset. Then it stores more that nobody else gets.
@@ -319,6 +334,7 @@ int main(void)
 		several_test(a_copy_from_before_the_first_entry_is_on_probation),
 		several_test(two_members_repair_their_last_records_for_each_other),
 		several_test(a_member_that_lacks_an_applied_entry_confirms_no_end),
+		several_test(a_repaired_last_entry_is_applied_without_a_later_one),
 		several_test(a_member_that_cuts_guessed_terms_helps_to_elect_nobody_who_lacks_them),
 		several_test(it_needs_no_third_member_to_get_them_back),
 		several_test(guessed_entries_before_one_of_the_leaders_own_term_stay),
