@@ -68,6 +68,7 @@ struct message_vote_result {
 	bool granted, pre;
 	bool conditional; /* it counts only if all voters give theirs (probation.h) */
 	bool standby;     /* the sender is no voter by its own log */
+	bool promoted;    /* a majority of the previous configuration also meets the condition (ballot.c) */
 };
 
 struct message_append {

@@ -59,6 +59,7 @@ void ballot_complete_message(const struct cluster *cluster, uint64_t to, struct 
 		message->vote.promoted_after = promoted ? machine->before.entry : 0;
 	} else if (message->type == MESSAGE_VOTE_RESULT) {
 		message->vote_result.conditional = probation_on(cluster) || cluster->members.ballot.overlooks;
+		message->vote_result.promoted = !probation_on(cluster) && cluster->members.ballot.overlooks;
 		message->vote_result.standby = !machine_is_voter(&machine->members, cluster->identity.id);
 	}
 }
@@ -81,6 +82,18 @@ static bool is_complete(const struct cluster *cluster)
 	        all_have_voted(cluster, &machine->members, SERVICE_STANDBY));
 }
 
+/* Whether a majority of the previous configuration has voted for this member, and none of it is on probation. */
+static bool has_earlier_majority(const struct cluster *cluster)
+{
+	const struct ballot *ballot = &cluster->members.ballot;
+	const struct machine_members *before = &cluster->machine.before;
+	size_t count = machine_is_voter(before, cluster->identity.id);
+	for (size_t i = 0; i < ballot->count; i++)
+		count += !ballot->held[i] && ballot->votes[i].vote_result.granted &&
+		         machine_is_voter(before, ballot->votes[i].from);
+	return !probation_on(cluster) && count > machine_voters(before) / 2;
+}
+
 static void give(struct cluster *cluster, const struct message *vote)
 {
 	int rc = core_receive(cluster->core, cluster_now(cluster), vote, NULL, 0, NULL);
@@ -88,11 +101,11 @@ static void give(struct cluster *cluster, const struct message *vote)
 }
 
 /* Whether the candidate's log promotes this member, whose own log comes from a later leader that lacked the promotion.
- * This member cannot stand, so if it refused its vote, no election that needs every voter could succeed.
+ * This member cannot stand, so if it refused its vote, no election that needs that vote could succeed.
  *
- * A conditional vote is safe. It counts only if all voters of the previous configuration vote too. This member's later
- * entries were proposed under that configuration, so if they are committed, one of those voters has them and
- * refuses. */
+ * A conditional vote is safe. It counts only if all voters of the previous configuration vote too, or a majority of
+ * them without probation. This member's later entries were proposed under that configuration, so if they are
+ * committed, one of those voters has them and refuses. */
 static bool misses_promotion(const struct cluster *cluster, const struct message_vote *request,
                              const struct log_tail *tail)
 {
@@ -138,8 +151,9 @@ void ballot_take(struct cluster *cluster, const struct message *vote)
 	ballot->complete = is_complete(cluster);
 	if (!hold)
 		give(cluster, vote);
-	for (i = 0; ballot->complete && i < ballot->count; i++)
-		if (ballot->held[i])
+	const bool backed = has_earlier_majority(cluster);
+	for (i = 0; i < ballot->count; i++)
+		if (ballot->held[i] && (ballot->complete || (backed && ballot->votes[i].vote_result.promoted)))
 			give(cluster, &ballot->votes[i]);
 }
 

@@ -249,7 +249,8 @@ static void fill_raft_body(const struct message *message, Peer__Header *header, 
 	case PEER__HEADER__BODY_VOTE_RESULT:
 		body->vote_result = (Peer__VoteResult){PROTOBUF_C_MESSAGE_INIT(&peer__vote_result__descriptor),
 		                                       message->vote_result.granted, message->vote_result.pre,
-		                                       message->vote_result.conditional, message->vote_result.standby};
+		                                       message->vote_result.conditional, message->vote_result.standby,
+		                                       message->vote_result.promoted};
 		header->vote_result = &body->vote_result;
 		break;
 	case PEER__HEADER__BODY_APPEND:
@@ -398,7 +399,8 @@ static void take_raft_body(const Peer__Header *header, struct message *message)
 	case PEER__HEADER__BODY_VOTE_RESULT:
 		message->vote_result =
 			(struct message_vote_result){header->vote_result->granted, header->vote_result->pre,
-		                                     header->vote_result->conditional, header->vote_result->standby};
+		                                     header->vote_result->conditional, header->vote_result->standby,
+		                                     header->vote_result->promoted};
 		break;
 	case PEER__HEADER__BODY_APPEND:
 		message->append = (struct message_append){header->append->entry, header->append->entry_term,

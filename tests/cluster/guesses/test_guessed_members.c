@@ -96,7 +96,7 @@ static bool has_later_term_at_3(struct several *all, void *term)
 }
 
 /* Node 0 has the longest log of the voters, and counts node 3 as one. That has a later log, but cannot stand. */
-static void a_promotion_that_only_one_voter_has_prevents_no_election(void **state)
+static void miss_the_promotion(void)
 {
 	struct told promote = {.command = {.kind = SERVICE_SET_ROLE, .role = SERVICE_VOTER}};
 	several_found_warm(&several, 4);
@@ -114,12 +114,27 @@ static void a_promotion_that_only_one_voter_has_prevents_no_election(void **stat
 	several_await(&several, has_later_term_at_3, &term, "an entry of a new leader");
 	several_kill(&several, 1);
 	several.filter = NULL;
+}
+
+static void a_promotion_that_only_one_voter_has_prevents_no_election(void **state)
+{
+	miss_the_promotion();
 	guess_flip(1, guess_last(3), 20);
 	several_open(&several, 1);
 	assert_true(probation_on(harm_cluster(1)));
 	several_open(&several, 0);
 	several.cut[2][3] = false;
 	guess_expect_all_whole(several_append(&several, several_lead(&several), "next"), "next");
+}
+
+static void nor_does_it_while_another_voter_stays_away(void **state)
+{
+	miss_the_promotion();
+	several_open(&several, 0);
+	several.cut[2][3] = false;
+	const uint64_t offset = several_append(&several, several_lead(&several), "next");
+	several_open(&several, 1);
+	guess_expect_all_whole(offset, "next");
 }
 
 /* Node 0 and the node that it promotes are a majority of three, and node 1 knows of two voters. */
@@ -274,6 +289,7 @@ int main(void)
 		several_test(nor_does_it_drop_the_rosters_of_groups),
 		several_test(nor_one_that_has_lost_the_promotion_of_the_second_voter),
 		several_test(a_promotion_that_only_one_voter_has_prevents_no_election),
+		several_test(nor_does_it_while_another_voter_stays_away),
 		several_test(nor_do_two_voters_that_have_lost_the_promotion_of_the_third),
 		several_test(a_standby_with_a_longer_log_does_not_keep_two_voters_from_electing),
 		several_test(a_member_that_was_just_demoted_is_asked_for_its_vote),

@@ -32,7 +32,7 @@ static struct message example(enum message_type type)
 		message.vote = (struct message_vote){11, 12, true, false, .promoted_after = 9};
 		break;
 	case MESSAGE_VOTE_RESULT:
-		message.vote_result = (struct message_vote_result){false, true};
+		message.vote_result = (struct message_vote_result){false, true, true, false, .promoted = true};
 		break;
 	case MESSAGE_APPEND:
 		message.append = (struct message_append){UINT64_MAX, 14, 15, UINT32_MAX};
@@ -92,6 +92,7 @@ static void assert_raft_body_equal(const struct message *a, const struct message
 		break;
 	case MESSAGE_VOTE_RESULT:
 		SAME(vote_result.granted), SAME(vote_result.pre);
+		SAME(vote_result.conditional), SAME(vote_result.standby), SAME(vote_result.promoted);
 		break;
 	case MESSAGE_APPEND:
 		SAME(append.entry), SAME(append.entry_term), SAME(append.commit), SAME(append.count);
