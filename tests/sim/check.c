@@ -347,7 +347,7 @@ bool check_entry(struct node *node, uint64_t entry)
 		log_frame_unref(frame);
 		return true;
 	}
-	if (!(schedule_damaged(node) || node->rotted))
+	if (!(schedule_damaged(node) || node->rotted || excuses_unreadable(node)))
 		world_break(&node->sim->world, "%s holds entry %" PRIu64 " for committed, and cannot read it: %d, %s",
 		            node->name, entry, rc, err.text);
 	return false;

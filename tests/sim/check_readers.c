@@ -172,7 +172,9 @@ void check_handled(const struct holder *holder, uint64_t first)
 
 bool check_holds(const struct holder *holder)
 {
+	/* queues.md: "after this time, an unacknowledged record goes to another consumer", even if the holder moves. */
 	return holder_asks(holder) && holder->hold.held && !node_mute(holder->node) &&
+	       holder->hold.grant != holder->lost_grant &&
 	       node_wakes_us(holder->node) + WAKING_US < holder->sim->world.now_us;
 }
 

@@ -19,6 +19,8 @@ static void on_hold(struct service_hold *hold, void *arg)
 	world_trace(&holder->sim->world, "%s tells %" PRIx64 " of reader %u: %s, grant %" PRIu64 ", at %" PRIu64 ", %d",
 	            holder->node->name, hold->token, hold->reader, hold->held ? "held" : "not held", hold->grant,
 	            hold->offset, hold->status);
+	if (holder->hung_us != 0 && !hold->held)
+		holder->lost_grant = holder->grant;
 	if (hold->grant != holder->grant) {
 		holder->grant = hold->grant;
 		holder->offset = holder->place = hold->offset;

@@ -23,6 +23,7 @@ struct holder {
 	uint64_t pause_us; /* between its turns, on average */
 	uint64_t hung_us;    /* since when it has hung with records in hand; 0: it does not */
 	uint64_t overdue_us; /* since when that has been too long */
+	uint64_t lost_grant; /* the last one that it lost by hanging */
 };
 
 /* They begin, in some of the lives with many logs. */

@@ -195,9 +195,9 @@ static void look_at_damage(struct node *node)
 	const bool fails = fires || (noted->blind.holds && node->waits.outage_until_us > sim->world.now_us);
 	note(sim, &noted->blind, fails || (has_cause && look_knows_damage(node->cluster)));
 	note(sim, &noted->broken, has_cause && look_lacks_entries(node->cluster));
-	/* A paused member cannot notice that it is whole again. */
-	note(sim, &noted->harmed,
-	     schedule_damaged(node) || schedule_flawed(node) || (node_asleep(node) && excuses_harmed(node)));
+	/* A member that is paused or stopping does not notice that it is whole again. */
+	const bool unaware = (node_asleep(node) || node->stopping) && excuses_harmed(node);
+	note(sim, &noted->harmed, schedule_damaged(node) || schedule_flawed(node) || unaware);
 }
 
 bool excuses_blind_since(const struct sim *sim, uint64_t us)
