@@ -88,7 +88,7 @@ bool agendas_link(struct catalog *table)
 
 /* ---- Entries ---- */
 
-static struct agendas_change change_of(const struct control *control, size_t i)
+struct agendas_change agendas_change_of(const struct control *control, size_t i)
 {
 	struct agendas_change change;
 	memcpy(&change, (const char *)control->value + i * sizeof change, sizeof change);
@@ -121,7 +121,7 @@ bool agendas_fit(const struct catalog *table, const struct control *control)
 		return marks_fit(table, control);
 	const size_t count = control->value_size / CONTROL_AGENDA_SIZE;
 	for (size_t i = 0; i < count; i++) {
-		const struct agendas_change change = change_of(control, i);
+		const struct agendas_change change = agendas_change_of(control, i);
 		if (!change_fits(table, &change, count == 1))
 			return false;
 	}
@@ -162,7 +162,7 @@ int agendas_apply(struct catalog *table, const struct control *control)
 	}
 	for (size_t i = 0; control->type == CONTROL_AGENDAS && rc == 0 && i < control->value_size / CONTROL_AGENDA_SIZE;
 	     i++) {
-		const struct agendas_change change = change_of(control, i);
+		const struct agendas_change change = agendas_change_of(control, i);
 		rc = apply_change(table, &change, control->value_size == CONTROL_AGENDA_SIZE);
 	}
 	return rc;

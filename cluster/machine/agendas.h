@@ -34,6 +34,8 @@ struct agendas_change {
 };
 /* Converts a row between host byte order and little-endian, in either direction. */
 struct agendas_change agendas_swap(struct agendas_change change);
+/* Row i of a CONTROL_AGENDAS. */
+struct agendas_change agendas_change_of(const struct control *control, size_t i);
 
 /* The catalog's row of the reader's agenda, or NULL if it has no agenda. */
 struct catalog_row *agendas_find(const struct catalog *table, const struct readers_row *row);

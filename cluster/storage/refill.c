@@ -185,14 +185,17 @@ bool refill_write(struct cluster *cluster)
 
 /* ---- Answering ---- */
 
-/* Whether a trim of the log to `offset` has already deleted records from this member's disk. Records that are missing
- * prove nothing while a pack is unreadable. */
-static bool is_carried_out(struct cluster *cluster, const struct service_log *log, uint64_t offset)
+/* Enters a trim into the row, if any, if it has already deleted records from this member's disk. Records that are
+ * missing prove nothing while a pack is unreadable. */
+static void trim_if_carried_out(struct cluster *cluster, struct catalog_row *row, uint64_t offset, uint64_t position)
 {
-	const struct log_span lost = {log->id, log->first_offset, MIN(offset, log->next_offset)};
+	if (row == NULL)
+		return;
+	const struct log_span lost = {row->log.id, row->log.first_offset, MIN(offset, row->log.next_offset)};
 	struct log_archive_stat archive;
 	log_archive_stat(cluster->log, &archive);
-	return archive.unreadable == 0 && origin_lacks(cluster->log, lost);
+	if (archive.unreadable == 0 && origin_lacks(cluster->log, lost))
+		catalog_trim(row, offset, position);
 }
 
 /* Encodes a catalog of just the default log into machine_code, for a cluster that has no catalog. Returns the size. */
@@ -227,10 +230,13 @@ static size_t encode_floors(struct cluster *cluster)
 			continue;
 		if (control.type == CONTROL_LEVEL && catalog_apply(&table, change) != 0)
 			break;
-		struct catalog_row *row = catalog_row(&table, control.log);
-		if ((control.type == CONTROL_TRIM_LOG || control.type == CONTROL_PASS) && row != NULL &&
-		    is_carried_out(cluster, &row->log, control.offset))
-			catalog_trim(row, control.offset, control.position);
+		if (control.type == CONTROL_TRIM_LOG || control.type == CONTROL_PASS)
+			trim_if_carried_out(cluster, catalog_row(&table, control.log), control.offset, control.position);
+		for (size_t k = 0; control.type == CONTROL_AGENDAS && k < control.value_size / CONTROL_AGENDA_SIZE; k++) {
+			const struct agendas_change agenda = agendas_change_of(&control, k);
+			if (agenda.log != 0)
+				trim_if_carried_out(cluster, catalog_row(&table, agenda.log), agenda.offset, agenda.position);
+		}
 	}
 	size = catalog_encode(&table, cluster->machine_code);
 	catalog_finish(&table);
