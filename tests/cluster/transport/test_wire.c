@@ -87,8 +87,7 @@ static void assert_raft_body_equal(const struct message *a, const struct message
 {
 	switch (a->type) {
 	case MESSAGE_VOTE:
-		SAME(vote.last_entry), SAME(vote.last_term), SAME(vote.disrupt), SAME(vote.pre);
-		SAME(vote.promoted_after);
+		SAME(vote.last_entry), SAME(vote.last_term), SAME(vote.disrupt), SAME(vote.pre), SAME(vote.promoted_after);
 		break;
 	case MESSAGE_VOTE_RESULT:
 		SAME(vote_result.granted), SAME(vote_result.pre);
