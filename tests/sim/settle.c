@@ -126,6 +126,9 @@ static void fire(void *arg, uint64_t token)
 		return;
 	}
 	if (settled) {
+		/* The probes' records may cause a trim, after which an agenda needs its minute again. */
+		if (sim->stage != PROBE)
+			sim->settle_by_us = sim->world.now_us + SETTLE_US;
 		sim->stage = PROBE;
 		probe(sim);
 	}
