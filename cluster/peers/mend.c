@@ -81,8 +81,7 @@ static void abandon(struct cluster *cluster, uint64_t entry)
 		reclaim_give_up(cluster, entry);
 	}
 	reclaim_soon(cluster, 0);
-	if (log_roll(cluster->log, entry) && propose_entry(cluster, LOG_BARRIER, NULL, 0) == -ENOTRECOVERABLE)
-		propose_check(cluster, -ENOTRECOVERABLE);
+	cluster->peers.mend.barrier |= log_roll(cluster->log, entry);
 }
 
 static void forget(struct mend *mend)
@@ -94,6 +93,7 @@ static void forget(struct mend *mend)
 	                      .vain = mend->vain,
 	                      .uncommitted = mend->uncommitted,
 	                      .uncommitted_tries = mend->uncommitted_tries,
+	                      .barrier = mend->barrier,
 	                      .base = mend->base};
 }
 
@@ -165,7 +165,10 @@ void mend_look(struct cluster *cluster)
 	const struct log_damage *damage;
 	if (mend->needed != 0)
 		abandon(cluster, mend->needed);
+	if (mend->barrier && cluster_ready(cluster) && propose_entry(cluster, LOG_BARRIER, NULL, 0) == -ENOTRECOVERABLE)
+		propose_check(cluster, -ENOTRECOVERABLE);
 	mend->needed = 0;
+	mend->barrier = false;
 	const size_t count = log_damage(cluster->log, &damage);
 	if (count == 0) {
 		mend->tries = mend->vain = mend->uncommitted_tries = 0;
@@ -220,6 +223,11 @@ static void give_state(struct cluster *cluster, struct peer *peer, uint64_t entr
 	                               .data = state.data,
 	                               .size = state.size};
 	peer_send(cluster, peer->id, &answer);
+	/* The member may have to end its last segment, which takes another entry. An idle cluster would make none. */
+	if (peer->barrier_entry < entry && cluster_ready(cluster)) {
+		peer->barrier_entry = entry;
+		cluster->peers.mend.barrier = true;
+	}
 }
 
 void mend_resume(struct cluster *cluster)
@@ -354,8 +362,10 @@ static void give_up(struct cluster *cluster, const struct message *message)
 	    mend->last_entry > cluster->commit)
 		return;
 	struct machine machine;
+	uint64_t last_entry = mend->next_entry;
 	machine_init(&machine);
 	if (machine_decode(&machine, message->data, message->size) == 0 && machine.entry <= cluster->applied.entry) {
+		last_entry = machine.entry;
 		if (log_set_state(cluster->log, machine.entry, message->data, message->size) == 0)
 			reclaim_adopt(cluster, machine.entry);
 		else if (cluster->storage.reclaim.adopted != machine.entry)
@@ -363,8 +373,8 @@ static void give_up(struct cluster *cluster, const struct message *message)
 	}
 	machine_finish(&machine);
 	reclaim_give_up(cluster, mend->next_entry);
-	/* Members may end their segments at different entries, so this one may still be written. */
-	log_roll(cluster->log, mend->next_entry);
+	/* Members may end their segments at different entries, so the first that can get a state may still be written. */
+	log_roll(cluster->log, last_entry);
 }
 
 void mend_receive(struct cluster *cluster, const struct message *message)

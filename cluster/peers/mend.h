@@ -44,6 +44,7 @@ struct mend {
 	bool front;                /* the damage goes on after last_entry */
 	bool uncommitted;          /* the frames that arrived last are not known to be committed on both sides */
 	uint64_t needed;           /* a damaged entry that another member needs, until the next tick; 0: none */
+	bool barrier;              /* the next tick proposes an entry, so that a segment can end */
 	const struct log_job *job; /* the running job that writes the fetched frames, or NULL */
 	struct mend_base base;
 };

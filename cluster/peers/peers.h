@@ -91,6 +91,7 @@ struct peer {
 	struct message_alive told;  /* the last status report sent to the peer */
 	uint64_t clock_ns;          /* the peer's wall clock minus this member's monotonic clock; 0: unknown */
 	uint64_t fetch_entry;       /* a deleted entry that the peer asked for, while the snapshot is read; 0: none */
+	uint64_t barrier_entry;     /* the highest such entry for which this leader has proposed a barrier; 0: none */
 	struct outgoing *first, **last; /* the queue of messages to the peer */
 	size_t outgoing_count, outgoing_size;
 	struct log_read *load; /* the disk read that the first queued message waits for, or NULL */

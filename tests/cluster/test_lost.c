@@ -113,9 +113,7 @@ static void a_damaged_last_segment_ends_early_if_the_others_have_archived_it(voi
 	several_pass(&several, 3000);
 	many_rot(2, ".store", "precious", 0);
 	harm_restart(2);
-	several_pass(&several, 3 * FETCH_MS);
-	many_fill(0, busy, 1, 20);
-	several_pass(&several, SEVERAL_LONG_MS);
+	several_pass(&several, 3 * FETCH_MS + SEVERAL_LONG_MS);
 	assert_false(mend_damaged(harm_cluster(2)));
 	many_expect_text(2, harm_quiet, 0, "precious");
 }
