@@ -82,7 +82,11 @@ static bool decide_known(struct cluster *cluster, struct batch *batch)
 		append_settle(cluster, batch, -ETIMEDOUT, 0, 0);
 		return true;
 	case MACHINE_INVALID:
-		append_settle(cluster, batch, -EINVAL, 0, 0);
+		/* A newer leader may have opened another session in that entry. */
+		if (batch->session > cluster->commit)
+			append_doubt(cluster, batch, -EINVAL, 0, 0);
+		else
+			append_settle(cluster, batch, -EINVAL, 0, 0);
 		return true;
 	}
 	return false;

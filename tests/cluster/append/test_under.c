@@ -219,6 +219,29 @@ static void who_leads_no_more_does_not_say_that_a_newer_session_has_ended(void *
 	several_expect_equal(&several);
 }
 
+static void who_leads_no_more_does_not_refuse_the_key_of_a_newer_session(void **state)
+{
+	struct told lost[4];
+	struct sent sent;
+	found(3);
+	replace_unheard();
+	/* The old leader's log gets other sessions at the entries that the new leader uses. */
+	for (size_t i = 0; i < 4; i++) {
+		lost[i] = (struct told){.command = {.kind = SERVICE_OPEN_SESSION, .session_key = KEY}};
+		several_tell(&several, 0, &lost[i]);
+	}
+	session = open_session(1, KEY + 1);
+	assert_true(cluster_leads(several_cluster(&several, 0)));
+	assert_true(session.id <= several_cluster(&several, 0)->machine.entry);
+	send(0, &sent, 1, "one");
+	several_settle(&several);
+	member_expect_pending(&sent);
+	several_isolate(&several, 0, false);
+	assert_int_equal(several_answer(&several, &sent), 0);
+	several_pass(&several, SEVERAL_LONG_MS);
+	assert_int_equal(several_end(&several, 1), 1);
+}
+
 static void of_what_was_sent_before_the_session_ended_nothing_is_known(void **state)
 {
 	struct sent sent;
@@ -378,6 +401,7 @@ int main(void)
 		several_test(a_condition_is_that_of_the_first_time),
 		several_test(a_session_that_has_ended_refuses_what_was_never_sent),
 		several_test(who_leads_no_more_does_not_say_that_a_newer_session_has_ended),
+		several_test(who_leads_no_more_does_not_refuse_the_key_of_a_newer_session),
 		several_test(of_what_was_sent_before_the_session_ended_nothing_is_known),
 		several_test(a_leader_that_proposed_it_knows_nothing_of_it_either),
 		several_test(what_an_old_leader_proposed_is_appended_once_under_the_next),
