@@ -14,7 +14,7 @@ static bool is_watched(const struct service_command *command)
 	return command->transit.number != 0 &&
 	       (kind == SERVICE_CREATE_LOG || kind == SERVICE_CREATE_READER || kind == SERVICE_DELIVERY ||
 	        kind == SERVICE_RETAIN || kind == SERVICE_CONFIGURE || kind == SERVICE_MOVE_READER ||
-	        service_command_row(kind)->flag != NULL);
+	        kind == SERVICE_SKIP || service_command_row(kind)->flag != NULL);
 }
 
 static void compare(struct service_command *command, const struct control *control)

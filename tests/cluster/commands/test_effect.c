@@ -148,6 +148,18 @@ static void a_move_that_has_taken_effect_is_not_refused_for_a_full_disk(void **s
 	assert_int_equal(told.command.status, -ETIMEDOUT);
 }
 
+static void a_skip_that_has_taken_effect_is_not_refused_either(void **state)
+{
+	jobs_found(3, 10);
+	ask((struct service_command){.kind = SERVICE_SKIP, .log = jobs_log, .reader = jobs_reader}, true);
+	assert_int_equal(jobs_seen(0).offset, 1);
+	assert_true(MANY(0, MOVE_READER, .log = jobs_log, .reader = jobs_reader) >= 0);
+	several_elect(&several, 1);
+	several.filter = answer_no_space;
+	several_await(&several, is_answered, NULL, "the answer");
+	assert_int_equal(told.command.status, -ETIMEDOUT);
+}
+
 /* Node 1 is elected, and node 0 does not hear of it. */
 static void depose(void)
 {
@@ -214,6 +226,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		several_test(a_move_that_has_taken_effect_is_not_refused_for_a_full_disk),
+		several_test(a_skip_that_has_taken_effect_is_not_refused_either),
 		several_test(a_deposed_leader_refuses_nothing_by_its_old_state),
 		several_test(a_deposed_leader_confirms_nothing_by_its_old_state),
 		several_test(a_command_is_not_decided_again_while_its_refusal_waits_for_a_majority),
