@@ -8,7 +8,7 @@ void agenda_init(struct queue *queue, const struct readers_row *row)
 	struct agenda *agenda = &queue->agenda;
 	*agenda = (struct agenda){.jobs = {.sort = retry_sort, .arg = &agenda->rule},
 	                          .rule.loaded_ms = (int64_t)cluster_now(queue->cluster) + CLOCK_ROUNDING_MS,
-	                          .rewound = row->rewound,
+	                          .rewound = queue->cluster->machine.entry,
 	                          .used_ms = cluster_now(queue->cluster)};
 	retry_follow(queue, row);
 }

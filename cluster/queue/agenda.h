@@ -68,7 +68,8 @@ struct agenda {
 	struct feed slips;
 	struct feed records;       /* reads the reader's log, to find records with due times */
 	uint64_t wanted_end;       /* a caller needs that search for due times to reach this offset */
-	uint64_t rewound, place;   /* the reader's last rewind and offset, as last applied to `jobs` */
+	uint64_t rewound;          /* `jobs` allows for all rewinds up to this entry, which a replay may reveal late */
+	uint64_t place;            /* the reader's offset, as last applied to `jobs` */
 	uint64_t rewrite_position; /* the byte position that belongs to the offset rule.rewrite_end */
 	uint64_t woken;            /* agenda_state.woken, if a wake of all jobs is not stored yet; else 0 */
 	uint64_t used_ms;          /* when the agenda last had a waiting job */

@@ -119,6 +119,16 @@ static void a_leader_whose_clock_leaps_alone_runs_nothing_early(void **state)
 
 /* ---- Durations ---- */
 
+/* A snapshot does not say when a reader was last moved back, but a later replay of older entries does. */
+static void an_old_move_that_a_replay_reveals_leaves_durations_alone(void **state)
+{
+	const uint64_t began_ms = put_off_four();
+	readers_row(&several_cluster(&several, 0)->machine.logs.readers, jobs_reader)->rewound = 2;
+	several_pass(&several, 1000);
+	step(0, HOUR_NS);
+	expect_four(began_ms);
+}
+
 static void durations_survive_a_step_and_then_a_restart(void **state)
 {
 	static const int64_t steps[] = {24 * HOUR_NS, -HOUR_NS / 2, 5 * SECOND_NS};
@@ -381,6 +391,7 @@ int main(void)
 		several_test(a_date_ignores_timestamps_that_are_ahead),
 		several_test(a_date_that_a_fast_clock_has_passed_waits_after_the_correction),
 		several_test(a_leader_whose_clock_leaps_alone_runs_nothing_early),
+		several_test(an_old_move_that_a_replay_reveals_leaves_durations_alone),
 		several_test(durations_survive_a_step_and_then_a_restart),
 		several_test(inherited_durations_end_on_time_once_a_stale_clock_is_set),
 		several_test(inherited_durations_take_their_whole_length_at_most),
