@@ -202,10 +202,13 @@ static void check_cancelled(const struct worker *worker)
 {
 	struct sim *sim = worker->sim;
 	const struct check_reader *reader = &sim->check.readers[worker->take.reader];
+	/* It has come back from a call that broke, and its record has gone to another worker meanwhile. */
+	const bool too_late = worker->resumes && worker->take.offset < reader->job_count &&
+	                      reader->jobs[worker->take.offset].acknowledged;
 	/* Clocks differ a little. */
 	if (reader->timed && sim->world.now_us > worker->busy_us + WORKER_TIMEOUT_MS_MIN * WORLD_MS * 3 / 4)
 		check_failed(worker);
-	else if (narrow_keeps_leases(sim) && !excuses_trimmed(sim, reader->log, worker->take.offset))
+	else if (narrow_keeps_leases(sim) && !too_late && !excuses_trimmed(sim, reader->log, worker->take.offset))
 		world_break(&sim->world, "trial narrow: a worker at %s loses its record", worker->node->name);
 }
 
