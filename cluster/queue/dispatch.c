@@ -57,6 +57,13 @@ bool dispatch_inherits(const struct cluster *cluster, const struct readers_row *
 	       row->grant <= cluster->ready_entry && !MUTANT(NO_RECLAIM);
 }
 
+void dispatch_doubt(struct queue *queue, const struct readers_row *row, uint64_t offset)
+{
+	const struct session_table *ends = &queue->cluster->queues.dispatch.ends;
+	if (!marks_is_handled(row, offset))
+		queue->unknown_ms = MAX(queue->unknown_ms, ends->since_ms + session_lease_ms(queue->cluster, ends->kind));
+}
+
 static bool has_work(const struct queue *queue, const struct readers_row *row)
 {
 	return queue->counts[TICKET_WAITING] > 0 && !row->reader.paused &&

@@ -290,7 +290,10 @@ static int meet(struct cluster *cluster, struct queue_session *session, const st
 		return defer(session, queue, update);
 	if (wants(update))
 		return want(session, queue, update);
-	return row == NULL ? -ECANCELED : adopt(session, queue, row, update);
+	const int rc = row == NULL ? -ECANCELED : adopt(session, queue, row, update);
+	if (rc == -ECANCELED && row != NULL && update->kind == UPDATE_HAS)
+		dispatch_doubt(queue, row, update->offset);
+	return rc;
 }
 
 void sessions_fail(struct ticket *ticket)

@@ -87,7 +87,7 @@ struct queue {
 	uint32_t counts[TICKET_STATES]; /* the number of tickets in each state; TICKET_ENDED only grows */
 	uint32_t at_once;               /* the number of tickets in `waiting` that have at_once set */
 	uint32_t deferred;              /* the number of members' updates that wait for the agenda to load */
-	uint64_t unknown_ms;            /* until then, workers whose deferred updates were dropped may have records */
+	uint64_t unknown_ms;            /* until then, workers whose updates were dropped or refused may have records */
 	uint64_t turn_ms, hold_ms;      /* until when the workers have priority; until when a hold is waiting */
 	uint64_t patience_ms;           /* for how long a waiting hold stops the workers before their next turn */
 	bool job_went_last;             /* the last record that went out was a waiting job, not a new record */
@@ -178,6 +178,9 @@ void sessions_look(struct cluster *cluster);
 bool dispatch_is_confirmed(struct cluster *cluster, uint64_t now_ms);
 /* Whether workers may have records of this reader from an earlier leader, which this leader does not know of yet. */
 bool dispatch_inherits(const struct cluster *cluster, const struct readers_row *row);
+/* A take that has this record was refused, perhaps because a stale one was heard first. Its member may not learn of
+ * that, so nothing goes out until the leases of earlier leaders are over. */
+void dispatch_doubt(struct queue *queue, const struct readers_row *row, uint64_t offset);
 void dispatch_look(struct cluster *cluster);
 
 /* ---- brake.c ---- */

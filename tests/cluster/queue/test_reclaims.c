@@ -215,6 +215,34 @@ static void a_new_leader_that_hears_a_stale_end_first_does_not_free_the_record(v
 	assert_int_equal(jobs_ok(2, real), 0);
 }
 
+static size_t deaf, mute;
+
+static bool lose_takes(struct several *all, size_t from, size_t to, struct message *message)
+{
+	return message->type == MESSAGE_TAKES_RESULT ? to == deaf && message->size > sizeof(struct session_head)
+	                                             : from == mute && message->type == MESSAGE_TAKES;
+}
+
+static void a_record_that_two_takes_claim_at_a_new_leader_waits_out_the_leases(void **state)
+{
+	jobs_found(3, 1);
+	several_pass(&several, lease_ms(0));
+	struct service_take *stale = jobs_take(1, 0, 1);
+	deaf = 1, mute = SIZE_MAX;
+	several.filter = lose_takes;
+	jobs_end(1, stale, SERVICE_TAKE_UNSEEN);
+	struct service_take *real = jobs_take(2, 0, 1), *rival = jobs_ask(0);
+	deaf = mute = 2;
+	several_elect(&several, 1);
+	several_pass(&several, CHECK_MS);
+	mute = SIZE_MAX;
+	several_pass(&several, lease_ms(0) / 2);
+	assert_int_equal(real->state, SERVICE_TAKE_IN_HAND);
+	WAITS(rival);
+	several.filter = NULL;
+	jobs_expect(rival, 0, 1);
+}
+
 static void a_stale_take_at_a_new_leader_does_not_end_a_release(void **state)
 {
 	jobs_found(3, 1);
@@ -413,6 +441,7 @@ int main(void)
 		several_test(a_timeout_just_after_a_move_still_counts),
 		several_test(a_member_that_has_missed_a_move_does_not_take_the_record_back),
 		several_test(a_new_leader_that_hears_a_stale_end_first_does_not_free_the_record),
+		several_test(a_record_that_two_takes_claim_at_a_new_leader_waits_out_the_leases),
 		several_test(a_stale_take_at_a_new_leader_does_not_end_a_release),
 		several_test(an_inherited_take_keeps_its_record_but_displaces_no_other_take),
 		several_test(a_take_goes_on_after_a_restart_of_a_follower),
