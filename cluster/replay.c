@@ -216,12 +216,17 @@ static int fill_states(struct cluster *cluster, struct clog_error *err)
 		 * snapshot at the log's base is lost. */
 		if (rc == -ENOENT)
 			return 0;
+		/* Another member's snapshot bridges the damage for later segments, which take this one along. */
+		if (rc == 0 && cluster->machine_broken && entry < cluster->peers.mend.base.entry) {
+			entry = log_stateless_from(cluster->log, cluster->peers.mend.base.entry);
+			continue;
+		}
 		/* Damage has left the machine incomplete, so the snapshot must wait for the repair. */
 		if (rc != 0 || cluster->machine_broken)
 			return rc;
 		size_t size = machine_encode(&cluster->machine, cluster->machine_code);
 		rc = log_set_state(cluster->log, entry, cluster->machine_code, size);
-		entry = log_stateless(cluster->log);
+		entry = log_stateless_from(cluster->log, entry);
 	}
 	return rc == 0 ? 0
 	               : clog_error_set(err, rc,

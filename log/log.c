@@ -214,12 +214,17 @@ static int take_state(struct log *log, struct log_segment *segment)
 	return 0;
 }
 
-uint64_t log_stateless(const struct log *log)
+uint64_t log_stateless_from(const struct log *log, uint64_t entry)
 {
 	for (size_t i = 0; i + 1 < log->segment_count; i++)
-		if (!log->segments[i]->has_state)
+		if (!log->segments[i]->has_state && log->segments[i]->end.entry >= entry)
 			return log->segments[i]->end.entry;
 	return 0;
+}
+
+uint64_t log_stateless(const struct log *log)
+{
+	return log_stateless_from(log, 0);
 }
 
 int log_set_state(struct log *log, uint64_t entry, const void *data, size_t size)

@@ -320,6 +320,8 @@ int log_state(struct log *log, uint64_t entry, uint64_t *state_entry, void **dat
  * was lost. 0 when there is none. In a log that has a state_cb such a segment is trimmed only together with a
  * later one that has its state. */
 uint64_t log_stateless(const struct log *log);
+/* The same, among the segments that end at that entry or later. */
+uint64_t log_stateless_from(const struct log *log, uint64_t entry);
 /* Gives the state at the end of such a segment: it goes into its footer with the next chores. -EINVAL when there is no
  * such segment, -ENOMEM, or the disk's error. May block. */
 int log_set_state(struct log *log, uint64_t entry, const void *data, size_t size);
