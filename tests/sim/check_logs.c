@@ -413,7 +413,9 @@ static bool is_right(const struct node *node, const struct service_command *comm
 	log = &check->logs[command->value];
 	if (command->kind == SERVICE_CREATE_LOG && status == 0 && log->created <= since)
 		return false;
-	return strcmp(log->name, command->name) == 0 && outlives(log, since);
+	/* A member with damaged metadata "may still show a log that was removed" (storage.md). */
+	const bool misses_removal = command->kind == SERVICE_FIND_LOG && look_logs_lost(node->cluster);
+	return strcmp(log->name, command->name) == 0 && (outlives(log, since) || misses_removal);
 }
 
 void check_logs_answer(struct node *node, const struct service_command *command, int status, uint64_t since)
