@@ -61,7 +61,8 @@ void dispatch_doubt(struct queue *queue, const struct readers_row *row, uint64_t
 {
 	const struct session_table *ends = &queue->cluster->queues.dispatch.ends;
 	if (!marks_is_handled(row, offset))
-		queue->unknown_ms = MAX(queue->unknown_ms, ends->since_ms + session_lease_ms(queue->cluster, ends->kind));
+		queue->unknown_ms = MAX(queue->unknown_ms,
+		                        ends->since_ms + session_lease_ms(queue->cluster, ends->kind));
 }
 
 static bool has_work(const struct queue *queue, const struct readers_row *row)

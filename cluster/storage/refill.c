@@ -231,11 +231,14 @@ static size_t encode_floors(struct cluster *cluster)
 		if (control.type == CONTROL_LEVEL && catalog_apply(&table, change) != 0)
 			break;
 		if (control.type == CONTROL_TRIM_LOG || control.type == CONTROL_PASS)
-			trim_if_carried_out(cluster, catalog_row(&table, control.log), control.offset, control.position);
-		for (size_t k = 0; control.type == CONTROL_AGENDAS && k < control.value_size / CONTROL_AGENDA_SIZE; k++) {
+			trim_if_carried_out(cluster, catalog_row(&table, control.log), control.offset,
+			                    control.position);
+		for (size_t k = 0; control.type == CONTROL_AGENDAS && k < control.value_size / CONTROL_AGENDA_SIZE;
+		     k++) {
 			const struct agendas_change agenda = agendas_change_of(&control, k);
 			if (agenda.log != 0)
-				trim_if_carried_out(cluster, catalog_row(&table, agenda.log), agenda.offset, agenda.position);
+				trim_if_carried_out(cluster, catalog_row(&table, agenda.log), agenda.offset,
+				                    agenda.position);
 		}
 	}
 	size = catalog_encode(&table, cluster->machine_code);

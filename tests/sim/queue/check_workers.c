@@ -264,9 +264,9 @@ static void check_order(const struct worker *worker)
 	struct sim *sim = worker->sim;
 	const struct service_take *take = &worker->take;
 	const struct check_reader *reader = &sim->check.readers[take->reader];
-	/* A worker that resumes is given nothing. It got its record in order: before the reader was moved back, or before
-	 * its lease ran out and a lower record failed. A lower one goes first only if this job was put off, and the order
-	 * holds "except for jobs that were put off until later" (guarantees.md). */
+	/* A worker that resumes is given nothing. It got its record in order: before the reader was moved back, or
+	 * before its lease ran out and a lower record failed. A lower one goes first only if this job was put off, and
+	 * the order holds "except for jobs that were put off until later" (guarantees.md). */
 	const bool changes = (reader->unordered && excuses_open_at(sim, reader->delivery_entry, worker->asked_us)) ||
 	                     (worker->resumes &&
 	                      (worker->asked_us < reader->moved_us || may_be_put_off(sim, reader, take->offset)));
