@@ -163,7 +163,7 @@ static void loop_run_write(struct cluster_host *host, struct log_job *job)
 	struct cluster_loop *loop = of(host);
 	struct log_job *before = atomic_exchange(&loop->to_write, job);
 	assert(before == NULL);
-	(void)before;
+	turn_note_sync();
 	uv_sem_post(&loop->wanted);
 }
 

@@ -5,11 +5,12 @@
 #include "base/observe/observe.h"
 
 #include <assert.h>
+#include <poll.h>
 #include <sys/param.h>
 #include <uv.h>
 
 #define SLICE_NS ((int64_t)TURN_NS / TURN_KINDS)
-#define DEBT_NS_MAX TURN_LONG_NS /* for one task or shift: the process may have been suspended */
+#define DEBT_NS_MAX TURN_LONG_NS /* for one task: the process may have been suspended */
 #define MS_NS 1000000U
 #define NO_KIND TURN_KINDS
 #define REPORT_MS 10000U /* between two events long_turn */
@@ -28,7 +29,6 @@ static struct turn {
 	uv_check_t check;     /* serves the foreground before the member gathers its requests into an entry */
 	uv_prepare_t prepare; /* serves all kinds, and ends the turn */
 	uv_idle_t idle;       /* keeps the poll from waiting while a task could run */
-	uv_timer_t rest;      /* active while the background rests */
 	struct queue queues[TURN_KINDS];
 	unsigned count;         /* of all queued tasks */
 	uint64_t used_ns;       /* by all tasks in this turn */
@@ -37,9 +37,9 @@ static struct turn {
 	uint64_t since_ns;      /* when the running kind was last charged */
 	uint64_t round;         /* counts the calls of serve */
 	int64_t owed_ns;        /* positive: the oldest newcomer goes next */
-	/* The background's shift: when it began, how much it has worked, and whether appends were synced. */
-	uint64_t shift_ns, worked_ns;
-	bool synced;
+	uint64_t yields_ns;     /* until when the background yields to appends; 0: it does not */
+	uint64_t resumes_ns;    /* further syncs prolong that up to this time */
+	uint64_t worked_ns;     /* by the background since it last yielded */
 	uint64_t sampled_ns, processor_ns; /* when the processor time was last read, and what it was */
 	struct observe_limit reports;
 } turn = {.running = NO_KIND};
@@ -54,9 +54,9 @@ static bool is_awaited(enum turn_kind kind)
 	return !TAILQ_EMPTY(&turn.queues[kind].tasks);
 }
 
-static bool rests(enum turn_kind kind)
+static bool yields(enum turn_kind kind)
 {
-	return is_background(kind) && uv_is_active((uv_handle_t *)&turn.rest);
+	return is_background(kind) && turn.yields_ns != 0;
 }
 
 /* ---- Running tasks ---- */
@@ -75,7 +75,7 @@ static void charge(void)
 
 static bool may_run(enum turn_kind kind)
 {
-	return turn.queues[kind].credit_ns > 0 && turn.used_ns < TURN_NS && !rests(kind);
+	return turn.queues[kind].credit_ns > 0 && turn.used_ns < TURN_NS && !yields(kind);
 }
 
 static void run(struct turn_task *task, enum turn_kind kind)
@@ -125,24 +125,12 @@ static void on_idle(uv_idle_t *idle)
 {
 }
 
-static void on_rested(uv_timer_t *rest)
+/* Sleeps until the loop has an event, or the background may go on. libuv's timers count only whole milliseconds. */
+static void await_event(uint64_t now_ns)
 {
-}
-
-static void count_shift(uint64_t now_ns)
-{
-	turn.worked_ns += turn.queues[TURN_BULK].used_ns + turn.queues[TURN_NEWCOMER].used_ns;
-	if (turn.worked_ns < TURN_SHIFT_NS)
-		return;
-	const uint64_t due_ns = MIN(turn.shift_ns + turn.worked_ns * 100 / TURN_PERCENT, now_ns + DEBT_NS_MAX);
-	turn.shift_ns = now_ns;
-	if (turn.synced && due_ns > now_ns) {
-		turn.shift_ns = due_ns;
-		uv_update_time(turn.loop);
-		uv_timer_start(&turn.rest, on_rested, howmany(due_ns - now_ns, MS_NS), 0);
-	}
-	turn.worked_ns = 0;
-	turn.synced = false;
+	struct pollfd events = {.fd = uv_backend_fd(turn.loop), .events = POLLIN};
+	if (now_ns < turn.yields_ns)
+		(void)ppoll(&events, 1, &(struct timespec){.tv_nsec = (long)(turn.yields_ns - now_ns)}, NULL);
 }
 
 /* The kind whose tasks took most of a turn. */
@@ -177,7 +165,7 @@ static void measure(uint64_t now_ns)
 
 static bool is_ready(enum turn_kind kind)
 {
-	return is_awaited(kind) && !rests(kind);
+	return is_awaited(kind) && !yields(kind);
 }
 
 /* Gives each kind its next slice. Debts matter only between kinds that wait, so it skips the turns in which none of
@@ -194,7 +182,7 @@ static bool refill(int64_t background_ns)
 		struct queue *const queue = &turn.queues[kind];
 		const int64_t slice_ns = is_background(kind) ? background_ns : SLICE_NS;
 		queue->used_ns = 0;
-		if (rests(kind)) /* it keeps its debt, or the first kind of the background could take every shift */
+		if (yields(kind)) /* it keeps its debt, or the background's first kind could take all its time */
 			continue;
 		queue->credit_ns = turns == INT64_MAX ? slice_ns : MIN(queue->credit_ns + turns * slice_ns, slice_ns);
 	}
@@ -205,14 +193,17 @@ static bool refill(int64_t background_ns)
 static void on_prepare(uv_prepare_t *prepare)
 {
 	serve_foreground();
+	if (turn.yields_ns != 0 && turn.now_ns() >= turn.yields_ns)
+		turn.yields_ns = 0;
 	serve(TURN_BULK);
 	serve(TURN_NEWCOMER);
 	const uint64_t now_ns = turn.now_ns();
-	const uint64_t foreground_ns = turn.used_ns - turn.queues[TURN_BULK].used_ns -
-	                               turn.queues[TURN_NEWCOMER].used_ns;
-	count_shift(now_ns);
+	const uint64_t background_ns = turn.queues[TURN_BULK].used_ns + turn.queues[TURN_NEWCOMER].used_ns;
+	turn.worked_ns += background_ns;
 	measure(now_ns);
-	if (refill(MIN(MAX((int64_t)foreground_ns, TURN_GLANCE_NS), SLICE_NS)))
+	if (!refill(MIN(MAX((int64_t)(turn.used_ns - background_ns), TURN_GLANCE_NS), SLICE_NS)) && turn.count > 0)
+		await_event(now_ns);
+	if (turn.count > 0)
 		uv_idle_start(&turn.idle, on_idle);
 	else
 		uv_idle_stop(&turn.idle);
@@ -268,8 +259,14 @@ bool turn_has_time(void)
 
 void turn_note_sync(void)
 {
-	if (turn_is_open())
-		turn.synced = true;
+	if (!turn_is_open() || (turn.yields_ns == 0 && turn.worked_ns < TURN_SHIFT_NS))
+		return;
+	const uint64_t now_ns = turn.now_ns();
+	if (turn.yields_ns == 0) {
+		turn.resumes_ns = now_ns + TURN_SHIFT_NS / 2;
+		turn.worked_ns = 0;
+	}
+	turn.yields_ns = MIN(now_ns + TURN_YIELD_NS, turn.resumes_ns);
 }
 
 /* ---- Opening and closing ---- */
@@ -289,7 +286,6 @@ void turn_open(uv_loop_t *loop)
 	uv_check_init(loop, &turn.check);
 	uv_prepare_init(loop, &turn.prepare);
 	uv_idle_init(loop, &turn.idle);
-	uv_timer_init(loop, &turn.rest);
 	uv_prepare_start(&turn.prepare, on_prepare);
 	uv_unref((uv_handle_t *)&turn.check);
 	uv_unref((uv_handle_t *)&turn.prepare);
@@ -310,7 +306,6 @@ void turn_close(void)
 	uv_close((uv_handle_t *)&turn.check, NULL);
 	uv_close((uv_handle_t *)&turn.prepare, NULL);
 	uv_close((uv_handle_t *)&turn.idle, NULL);
-	uv_close((uv_handle_t *)&turn.rest, NULL);
 	turn.loop = NULL;
 }
 

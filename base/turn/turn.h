@@ -9,8 +9,9 @@
  *    slice is only as long as the foreground took in that turn, but at least TURN_GLANCE_NS. So the loop polls between
  *    their tasks while it has little else to do, and they still get their share when it has much.
  * 3. Even then they would slow down an append, which needs several turns and other threads on the same processors. So
- *    while the member syncs appends, the background gets TURN_PERCENT of the time: after TURN_SHIFT_NS of
- *    work, it rests.
+ *    after a *shift* of TURN_SHIFT_NS, the background yields at the next sync. It goes on once no sync has begun or
+ *    ended for TURN_YIELD_NS, since the loop then has time to spare, and at the latest after half a shift. Yielding to
+ *    each single append costs as much and helps less, because the readers' processes still hold the processors then.
  * 4. Queues are first come, first served, except that of newcomers. Under overload the oldest of those are about to
  *    give up, and serving them first would serve nobody. So the newest goes next, and the oldest get one part in
  *    TURN_OLDEST of the time.
@@ -31,8 +32,8 @@
 
 #define TURN_NS 12000000U      /* the time for all tasks of a turn, in equal slices for the kinds */
 #define TURN_GLANCE_NS 250000U /* the background's least slice */
-#define TURN_SHIFT_NS 2000000U /* the background's work between two rests */
-#define TURN_PERCENT 35U       /* its share of the time beside appends */
+#define TURN_SHIFT_NS TURN_NS  /* the background's work before it yields again */
+#define TURN_YIELD_NS 750000U  /* the longest that it waits for the next sync */
 #define TURN_OLDEST 4U         /* the oldest newcomers get one part in so many */
 #define TURN_LONG_NS 50000000U /* processor time that makes a turn long */
 
@@ -78,7 +79,7 @@ void turn_cancel(struct turn_task *task);
 /* Whether the running task may go on with another piece: its kind has time left, and so has that of a task that has run
  * within it, since the next such task would only be queued. Always true outside a task. */
 bool turn_has_time(void);
-/* Notes that appends were synced, for rule 3. */
+/* Notes that the member has begun or finished writing and syncing its log, for rule 3. */
 void turn_note_sync(void);
 
 #endif

@@ -26,8 +26,7 @@ static struct work {
 } works[WORKS];
 
 static uv_loop_t loop;
-static uv_prepare_t last; /* runs after the budget's own */
-static bool rests;        /* the last turn has left the loop waiting for a timer */
+static uv_async_t alive; /* or the loop would not run without a task */
 static uint64_t now_ns;
 static unsigned order[WORKS], order_count;
 
@@ -56,17 +55,6 @@ static void add(unsigned first, unsigned count, struct work work)
 	}
 }
 
-static void note_timer(uv_handle_t *handle, void *arg)
-{
-	rests |= handle->type == UV_TIMER && uv_is_active(handle);
-}
-
-static void look(uv_prepare_t *prepare)
-{
-	rests = false;
-	uv_walk(&loop, note_timer, NULL);
-}
-
 /* Runs the loop once, and returns how long that took. It ends one turn, polls, and begins the next. */
 static uint64_t take_turn(void)
 {
@@ -81,8 +69,7 @@ static int set_up(void **state)
 	order_count = 0;
 	now_ns = 1000 * MS;
 	uv_loop_init(&loop);
-	uv_prepare_init(&loop, &last);
-	uv_prepare_start(&last, look);
+	uv_async_init(&loop, &alive, NULL);
 	turn_open(&loop);
 	turn_use_clock(read_clock);
 	take_turn();
@@ -94,7 +81,7 @@ static int tear_down(void **state)
 	for (unsigned i = 0; i < WORKS; i++)
 		turn_cancel(&works[i].task);
 	turn_close();
-	uv_close((uv_handle_t *)&last, NULL);
+	uv_close((uv_handle_t *)&alive, NULL);
 	uv_run(&loop, UV_RUN_DEFAULT);
 	return uv_loop_close(&loop);
 }
@@ -159,7 +146,6 @@ static void the_loop_polls_after_each_task_of_a_lone_reader_and_no_more(void **s
 	for (unsigned turns = 1; turns <= 100; turns++) {
 		take_turn();
 		assert_int_equal(order_count, turns);
-		assert_false(rests);
 	}
 }
 
@@ -170,45 +156,63 @@ static void a_task_that_queues_itself_does_not_spin(void **state)
 	assert_in_range(works[0].runs, 1, 2); /* before and after the poll */
 }
 
-static void the_background_rests_while_appends_are_synced(void **state)
+static void the_background_yields_after_a_shift_while_syncs_follow_each_other(void **state)
 {
-	add(0, 1, (struct work){.kind = TURN_BULK, .cost_ns = TURN_SHIFT_NS / 4, .repeats = true});
-	for (unsigned i = 0; i < 4; i++) /* a shift that began long ago */
-		take_turn();
-	turn_note_sync();
-	for (unsigned i = 0; i < 4; i++) {
-		assert_false(rests);
-		take_turn();
+	add(0, 1, (struct work){.kind = TURN_BULK, .cost_ns = MS, .repeats = true});
+	while (spent_ns(0, 1) < TURN_SHIFT_NS) {
+		turn_note_sync();
+		assert_int_equal(take_turn(), MS);
 	}
-	assert_true(rests);
-	works[1] = (struct work){.task.run = do_work};
-	assert_true(turn_run(&works[1].task, TURN_REQUEST));
-	while (works[0].runs < 20) /* it wakes by itself, and needs no rest without a further sync */
-		uv_run(&loop, UV_RUN_ONCE);
-	assert_false(rests);
+	for (unsigned i = 0; i < 3; i++) {
+		turn_note_sync();
+		now_ns += TURN_YIELD_NS - 1;
+		assert_int_equal(take_turn() + take_turn(), 0);
+	}
+	add(1, 1, (struct work){.kind = TURN_REQUEST});
+	assert_int_equal(take_turn(), 0);
+	assert_int_equal(works[1].runs, 1);
+	now_ns++;
+	assert_int_equal(take_turn(), MS);
 }
 
-static void long_bulk_tasks_beside_appends_do_not_take_every_shift(void **state)
+/* The percentage of the time that a reader gets, while syncs of that length begin every period_ns. */
+static uint64_t share_beside_syncs(uint64_t sync_ns, uint64_t period_ns)
+{
+	const uint64_t begin_ns = now_ns, before_ns = spent_ns(0, 1);
+	for (uint64_t next_ns = now_ns, end_ns = UINT64_MAX; now_ns < begin_ns + 100 * MS;) {
+		if (now_ns >= end_ns) {
+			turn_note_sync();
+			end_ns = UINT64_MAX;
+		}
+		if (now_ns >= next_ns) {
+			turn_note_sync();
+			end_ns = now_ns + sync_ns;
+			next_ns = now_ns + period_ns;
+		}
+		if (take_turn() == 0)
+			now_ns += 50 * US;
+	}
+	return (spent_ns(0, 1) - before_ns) / MS;
+}
+
+static void a_loop_with_time_to_spare_serves_its_readers(void **state)
+{
+	add(0, 1, (struct work){.kind = TURN_BULK, .cost_ns = 300 * US, .repeats = true});
+	assert_in_range(share_beside_syncs(100 * US, 3 * MS), 90, 100); /* a steady writer */
+	assert_in_range(share_beside_syncs(5 * MS, 5 * MS), 90, 100);   /* a slow disk that is always busy */
+	assert_in_range(share_beside_syncs(200 * US, 200 * US), 64, 75); /* a fast one */
+}
+
+static void long_bulk_tasks_beside_appends_leave_time_for_newcomers(void **state)
 {
 	add(0, 1, (struct work){.kind = TURN_BULK, .cost_ns = TURN_NS, .repeats = true});
 	add(1, 100, (struct work){.kind = TURN_NEWCOMER, .cost_ns = MS});
 	while (works[0].runs < 4) {
 		turn_note_sync();
-		uv_run(&loop, UV_RUN_ONCE);
+		take_turn();
+		now_ns += TURN_YIELD_NS;
 	}
 	assert_in_range(spent_ns(1, 100), 2ULL * TURN_NS, 4ULL * TURN_NS);
-}
-
-static void a_background_that_takes_less_than_its_share_does_not_rest(void **state)
-{
-	for (unsigned i = 0; i < 100; i++) {
-		add(0, 1, (struct work){.kind = TURN_BULK, .cost_ns = MS});
-		now_ns += MS * 100 / TURN_PERCENT;
-		turn_note_sync();
-		take_turn();
-		assert_int_equal(works[0].runs, 1);
-		assert_false(rests);
-	}
 }
 
 static void the_newest_newcomer_goes_next_and_the_oldest_get_their_part(void **state)
@@ -302,9 +306,9 @@ int main(void)
 		TEST(kinds_get_equal_time_whatever_their_tasks_cost),
 		TEST(the_loop_polls_after_each_task_of_a_lone_reader_and_no_more),
 		TEST(a_task_that_queues_itself_does_not_spin),
-		TEST(the_background_rests_while_appends_are_synced),
-		TEST(long_bulk_tasks_beside_appends_do_not_take_every_shift),
-		TEST(a_background_that_takes_less_than_its_share_does_not_rest),
+		TEST(the_background_yields_after_a_shift_while_syncs_follow_each_other),
+		TEST(a_loop_with_time_to_spare_serves_its_readers),
+		TEST(long_bulk_tasks_beside_appends_leave_time_for_newcomers),
 		TEST(the_newest_newcomer_goes_next_and_the_oldest_get_their_part),
 		TEST(newcomers_that_have_hung_up_do_not_use_up_the_part_of_the_oldest),
 		TEST(a_task_within_another_is_charged_to_its_own_kind),

@@ -20,14 +20,15 @@ PLAIN = set("""epoll_wait epoll_pwait epoll_ctl futex restart_syscall sched_yiel
     socket socketpair bind accept4 shutdown getsockopt setsockopt getsockname getpeername
     sendto sendmsg recvfrom recvmsg""".split())
 # Calls that are allowed only if their arguments match.
-CONDITIONAL = {"poll": r"\], \d+, 0\)", "ppoll": r"tv_sec=0, tv_nsec=0", "wait4": "WNOHANG", "preadv2": "RWF_NOWAIT",
-               "mmap": "MAP_ANONYMOUS", "clone": "CLONE_THREAD", "clone3": "CLONE_THREAD",
+CONDITIONAL = {"poll": r"\], \d+, 0\)", "ppoll": r"tv_sec=0, tv_nsec=0|eventpoll.*tv_sec=0,", "wait4": "WNOHANG",
+               "preadv2": "RWF_NOWAIT", "mmap": "MAP_ANONYMOUS", "clone": "CLONE_THREAD", "clone3": "CLONE_THREAD",
                "connect": r"AF_INET|EINPROGRESS"}
 # Calls that are allowed on FILES.
 ON_FILES = set("""openat close read readv write writev pread64 pwrite64 lseek fstat newfstatat statx getdents64 fcntl
     ioctl mmap ftruncate fallocate""".split())
 FILES = [r"(socket|pipe|anon_inode|pidfd|pid):.*", "/dev/(fuse|urandom)", "/memfd:.*",
-         r"/proc/\d+(/task/\d+)?/(status|comm|limits|children)", r"/proc/\d+/task"]
+         r"/proc/\d+(/task/\d+)?/(status|comm|limits|children)", r"/proc/\d+/task",
+         r"/sys/fs/cgroup/(.*/)?memory\.(stat|max|high)"]
 OWN_FILES = "/proc/(self|{pid})/(stat|statm|fd)"
 
 
