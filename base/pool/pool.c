@@ -1,5 +1,7 @@
 #include "base/pool/pool.h"
 
+#include "base/pool/ceiling.h"
+
 #include <assert.h>
 #include <inttypes.h>
 #include <stdio.h>
@@ -56,11 +58,24 @@ void pool_release(struct pool_charge *charge)
 	struct pool_account *const account = charge->account;
 	if (account == NULL)
 		return;
+	if (account->pool->rule.unseen != 0)
+		ceiling_note(0, (charge->filled - charge->size) * account->pool->rule.unseen);
 	account->size -= charge->size;
 	account->pool->total -= charge->size;
 	if (account->size == 0 && account != &account->pool->first)
 		close_account(account);
 	*charge = (struct pool_charge){0};
+}
+
+void pool_fill(struct pool_charge *charge, size_t size)
+{
+	const size_t filled = size < charge->size ? size : charge->size;
+	if (filled == charge->filled)
+		return;
+	const size_t unseen = charge->account->pool->rule.unseen;
+	ceiling_note(filled > charge->filled ? (filled - charge->filled) * unseen : 0,
+	             (charge->filled - filled) * unseen);
+	charge->filled = filled;
 }
 
 void pool_force(struct pool *pool, const struct pool_user *user, struct pool_charge *charge, size_t size)
@@ -72,6 +87,11 @@ void pool_force(struct pool *pool, const struct pool_user *user, struct pool_cha
 	if (charge->account == NULL)
 		charge->account = open_account(pool, user);
 	assert(charge->account->pool == pool);
+	if (charge->filled > size)
+		pool_fill(charge, size);
+	if (pool->rule.bytes != 0)
+		ceiling_note(size > charge->size ? (size - charge->size) * pool->rule.bytes : 0,
+		             (size - charge->size) * pool->rule.unseen);
 	charge->account->size += size - charge->size;
 	pool->total += size - charge->size;
 	charge->size = size;
@@ -99,7 +119,21 @@ static bool is_fair(size_t own, size_t total, size_t base, size_t size)
 	return own + (total > base ? total - base : 0) <= size;
 }
 
-bool pool_allows(const struct pool *pool, const struct pool_user *user, size_t more)
+/* The pool for which the ceiling has said no, until the next question or report. */
+static _Thread_local const struct pool *short_of_memory;
+
+bool pool_has_memory(const struct pool *pool, const struct pool_user *user, size_t more)
+{
+	const size_t bytes = pool->rule.bytes;
+	const bool is_small = bytes < CEILING_SMALL_SIZE / 4 && more * bytes <= CEILING_SMALL_SIZE;
+	const bool has = bytes == 0 || ceiling_limit() == 0 ||
+	                 more * bytes <= ceiling_room(pool_held(pool, user) * bytes) ||
+	                 (is_small && ceiling_allows_small());
+	short_of_memory = has ? NULL : pool;
+	return has;
+}
+
+static bool rule_allows(const struct pool *pool, const struct pool_user *user, size_t more)
 {
 	const struct pool_rule *const rule = &pool->rule;
 	if (more > rule->limit + rule->reserve + rule->owners) /* so that no sum overflows */
@@ -110,6 +144,12 @@ bool pool_allows(const struct pool *pool, const struct pool_user *user, size_t m
 	const size_t own = pool_held(pool, user) + more;
 	return is_fair(own, total, rule->limit, rule->reserve) ||
 	       (user->owner && is_fair(own, total, rule->limit + rule->reserve, rule->owners));
+}
+
+bool pool_allows(const struct pool *pool, const struct pool_user *user, size_t more)
+{
+	short_of_memory = NULL;
+	return rule_allows(pool, user, more) && pool_has_memory(pool, user, more);
 }
 
 int pool_take(struct pool *pool, const struct pool_user *user, struct pool_charge *charge, size_t size)
@@ -171,19 +211,47 @@ static int refuse(const struct pool_rule *rule, const struct pool_user *user, co
 	return rule->error;
 }
 
-int pool_refuse(const struct pool *pool, const struct pool_user *user)
+static const struct pool_account *find_largest(const struct pool *pool)
 {
 	const struct pool_account *largest = &pool->first;
 	for (size_t i = 0; i < POOL_BUCKETS; i++)
 		for (const struct pool_account *account = pool->others[i]; account != NULL; account = account->next)
 			if (account->size > largest->size)
 				largest = account;
-	return refuse(&pool->rule, user, largest);
+	return largest;
+}
+
+static int refuse_memory(const struct pool_user *user, int error, const struct pool_account *holder)
+{
+	return refuse(&(struct pool_rule){"memory", ceiling_sentence(), error}, user, holder);
+}
+
+int pool_refuse(const struct pool *pool, const struct pool_user *user)
+{
+	const bool is_memory = short_of_memory == pool;
+	short_of_memory = NULL;
+	return is_memory ? refuse_memory(user, pool->rule.error, find_largest(pool))
+	                 : refuse(&pool->rule, user, find_largest(pool));
+}
+
+int pool_refuse_memory(const struct pool_user *user, int error)
+{
+	return refuse_memory(user, error, NULL);
 }
 
 void pool_note(const struct pool *pool, const struct pool_user *user)
 {
 	pool_refuse(pool, user);
+	last.text = NULL;
+}
+
+void pool_note_named(const struct pool *pool, uint64_t id, struct pool_user (*name)(void *arg, uint64_t id), void *arg)
+{
+	struct pool_account holder = *find_largest(pool);
+	const struct pool_user user = name(arg, id);
+	if (holder.size > 0)
+		holder.user = name(arg, holder.user.id);
+	refuse(&pool->rule, &user, &holder);
 	last.text = NULL;
 }
 

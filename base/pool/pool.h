@@ -45,6 +45,9 @@ struct pool_rule {
 	const char *text; /* begins the refusal's sentence: "too many takes in progress (at most 16,384)" */
 	int error;        /* the negative errno of a refusal */
 	size_t limit, reserve, owners;
+	/* For the ceiling (ceiling.h): the bytes of memory that a unit needs; 0: the pool does not ask it. And those
+	 * that count besides the measured ones while it is held, because they are used later, or by the kernel. */
+	size_t bytes, unseen;
 };
 /* The usual sizes for a limit, as the end of a rule's initializer, and the most that such a pool ever grants. */
 #define POOL_SIZES(limit) (limit), (limit) / 8, (limit) / 32
@@ -72,6 +75,7 @@ struct pool {
 struct pool_charge {
 	size_t size;                  /* for the caller to read */
 	struct pool_account *account; /* private */
+	size_t filled;                /* private */
 };
 
 /* Sets the size of a charge, up or down. If the rule does not allow the increase, changes nothing and returns
@@ -79,25 +83,36 @@ struct pool_charge {
 int pool_take(struct pool *pool, const struct pool_user *user, struct pool_charge *charge, size_t size);
 /* Like pool_take without the rule, for units that were granted before, as by the process before a hand-over. */
 void pool_force(struct pool *pool, const struct pool_user *user, struct pool_charge *charge, size_t size);
+/* Notes that so many of a charge's units are in memory, which the ceiling measures. They are no longer `unseen`. */
+void pool_fill(struct pool_charge *charge, size_t size);
 /* Returns all units of a charge. Safe to call twice. */
 void pool_release(struct pool_charge *charge);
 
 /* Frees the memory of a pool that may still have charges. Nobody may use those charges afterwards. */
 void pool_finish(struct pool *pool);
 
-/* Whether the rule allows the user `more` units. Reports nothing, so it suits callers that wait instead of failing. */
+/* Whether the rule and the ceiling allow the user `more` units. Reports nothing, so it suits callers that wait instead
+ * of failing. */
 bool pool_allows(const struct pool *pool, const struct pool_user *user, size_t more);
+/* The same for the ceiling alone. */
+bool pool_has_memory(const struct pool *pool, const struct pool_user *user, size_t more);
 /* The units that the user holds. */
 size_t pool_held(const struct pool *pool, const struct pool_user *user);
 
 /* ---- Refusals ---- */
 
-/* Reports that the pool has refused the user, and returns the rule's errno. */
+/* Reports that the pool has refused the user, and returns the rule's errno. If the ceiling has just said no for this
+ * pool, the refusal has the ceiling's name and sentence. */
 int pool_refuse(const struct pool *pool, const struct pool_user *user);
 /* Reports the same for a user that gets no error, as one that has to wait. Keeps nothing for pool_reason. */
 void pool_note(const struct pool *pool, const struct pool_user *user);
 /* Like pool_refuse for a fixed limit that keeps no accounts. The rule needs no sizes. `user` may be NULL. */
 int pool_refuse_fixed(const struct pool_rule *rule, const struct pool_user *user);
+
+/* Like pool_refuse_fixed for the ceiling, with that errno. */
+int pool_refuse_memory(const struct pool_user *user, int error);
+/* Like pool_note, for a pool whose users have no names. name() gives the user with that id, its name included. */
+void pool_note_named(const struct pool *pool, uint64_t id, struct pool_user (*name)(void *arg, uint64_t id), void *arg);
 
 /* If this thread's last refusal was of this user and had this errno, writes its sentence, forgets the refusal and
  * returns `text`. Otherwise returns NULL. A refusal whose user was NULL or all zeros matches every user. An interface

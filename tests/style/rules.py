@@ -118,6 +118,7 @@ SECOND_DOORS = {
         "base/channel": "framing local",
         "base/error": "advice refusal",
         "base/observe": "durations limit",
+        "base/pool": "ceiling",
         "client": "keeper",
         "log": "blocks crc disk scrub space views",
         "service": "append attributes backlog budget change command compression cursor errors flags health ids keys "
