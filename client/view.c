@@ -140,6 +140,10 @@ static void take_log(struct client *client, const Clog__V1__State *told)
 	state->commit = told->commit;
 	state->settings_entry = told->settings_entry;
 	state->settled = !told->unsettled;
+	state->id_count = told->id_count;
+	state->id_max = told->id_max;
+	state->memory_size = told->memory_size;
+	state->memory_limit = told->memory_limit;
 	view_learn_compression(client, told->compresses, told->commit);
 	view_learn_ids(client, told->id_window_ms, told->commit);
 	struct service_log log = {.first_offset = told->first_offset,

@@ -140,6 +140,7 @@ struct service_builder {
 	struct service_batch batch;           /* for the caller to read; valid until the next call */
 	struct buffer data, attributes;       /* the caller may read their sizes */
 	struct buffer sizes, attribute_sizes; /* private */
+	bool has_relative_time; /* for the caller: a record's text gave a producer's time such as "now" */
 };
 /* Adds a copy of a record; attributes may be NULL. After an error nothing is added: -EMSGSIZE (the record or the batch
  * is too large), -E2BIG (the attributes are), -EDOM (the record's due time is malformed), -ENOMEM. */

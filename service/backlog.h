@@ -9,15 +9,17 @@
 struct service_backlog {
 	struct pool count;
 	struct pool size;
+	size_t refused_count; /* the appends that it had at the last refusal for bytes */
 };
 
 /* Whether the append's user may add one of `size` bytes: 0, or the reported refusal. The first append always fits. */
-int service_backlog_admit(const struct service_backlog *backlog, const struct service_append *append, size_t size);
+int service_backlog_admit(struct service_backlog *backlog, const struct service_append *append, size_t size);
 /* Charges an admitted append to its user. Call it during service_ops.append. */
 void service_backlog_add(struct service_backlog *backlog, struct service_append *append, size_t size);
 /* Releases the charges of an append and of all that follow it through `next`. NULL is allowed. */
 void service_backlog_remove(struct service_append *first);
-/* Whether the backlog is less than half full, so that callers of service_ready should try again. */
+/* Whether callers of service_ready should try again: the backlog is less than half full, and has changed since the last
+ * refusal, which may have been the ceiling's. */
 bool service_backlog_has_drained(const struct service_backlog *backlog);
 
 #endif

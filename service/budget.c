@@ -1,5 +1,6 @@
 #include "service/budget.h"
 
+#include "base/pool/ceiling.h"
 #include "service/service.h"
 
 #include <assert.h>
@@ -14,13 +15,14 @@ void service_share_init(struct service_share *share, struct service *service, en
 {
 	static const struct pool_rule rules[] = {
 		[SERVICE_ANSWERS] = {"answers", "too much response data is waiting to be sent (at most 72 MiB)",
-	                             -EAGAIN, SERVICE_ANSWERS_SIZE},
+	                             -EAGAIN, SERVICE_ANSWERS_SIZE, .bytes = 1},
 		[SERVICE_REQUESTS] = {"kafka_requests", "too much request data is in progress (at most 36 MiB)",
-	                              -EAGAIN, SERVICE_REQUESTS_SIZE},
+	                              -EAGAIN, SERVICE_REQUESTS_SIZE, .bytes = 1, .unseen = 1},
 		[SERVICE_COPIES] = {.limit = SERVICE_COPIES_SIZE}};
 	struct service_budget *budget = &service->budgets[kind];
 	if (budget->holders.tqh_last == NULL) {
-		const size_t size = budget->size_max != 0 ? budget->size_max : rules[kind].limit;
+		const size_t usual = ceiling_part(rules[kind].limit, kind == SERVICE_COPIES ? CEILING_CACHE_PARTS : 1);
+		const size_t size = budget->size_max != 0 ? budget->size_max : usual;
 		*budget = (struct service_budget){.kind = kind, .size_max = size, .users.rule = rules[kind]};
 		budget->reserve.rule.reserve = size / SERVICE_RESERVE_PARTS;
 		budget->reserve.rule.owners = size / SERVICE_RESERVE_PARTS / 2;
@@ -38,6 +40,7 @@ static void count(struct service_share *share, size_t size, size_t turn_size)
 	const bool listed = size + turn_size > 0;
 	assert(budget->size >= share->size + share->turn_size);
 	budget->size += size + turn_size - share->size - share->turn_size;
+	ceiling_note(0, turn_size - share->turn_size);
 	share->size = size;
 	share->turn_size = turn_size;
 	if (share->charge.size != size + turn_size)
@@ -73,14 +76,29 @@ static void touch(struct service_share *share)
 	share->moved_ms = share->budget->clock_ms;
 }
 
+/* The budget's size as far as the ceiling allows it, with that overdraft. */
+static size_t size_now(const struct service_budget *budget, size_t overdraft)
+{
+	return MIN(budget->size_max + overdraft, budget->size + ceiling_room(budget->size));
+}
+
 static size_t plenty_size(const struct service_budget *budget)
 {
-	return budget->size_max / 4 * 3;
+	return size_now(budget, 0) / 4 * 3;
 }
 
 static bool is_plentiful(const struct service_budget *budget)
 {
 	return TAILQ_EMPTY(&budget->queue) && budget->size < plenty_size(budget);
+}
+
+/* Other pools may have taken all that the ceiling allows, and keep it for long. So a few loans come from its margin. */
+static bool has_memory(const struct service_share *share, size_t more)
+{
+	const struct service_budget *budget = share->budget;
+	return (pool_held(&budget->users, &share->user) <= SERVICE_SHARE_SMALL_SIZE &&
+	        budget->reserve.total + more <= SERVICE_SURE_SIZE) ||
+	       pool_has_memory(&budget->users, &share->user, more);
 }
 
 /* Raises the share's loan to its size plus `more`. False if its user holds too much, or the reserve has no room. */
@@ -91,15 +109,22 @@ static bool borrow(struct service_share *share, size_t more)
 	if (size <= share->loan.size)
 		return true;
 	if (share->user.id == 0 || pool_held(&budget->users, &share->user) > budget->reserve.rule.reserve ||
-	    !pool_allows(&budget->reserve, &share->user, size - share->loan.size))
+	    !pool_allows(&budget->reserve, &share->user, size - share->loan.size) || !has_memory(share, more))
 		return false;
 	pool_force(&budget->reserve, &share->user, &share->loan, size);
 	return true;
 }
 
+/* Reports the limit that is in the way: the budget's own, or the ceiling. */
+static int refuse(const struct service_budget *budget, const struct pool_user *user)
+{
+	return size_now(budget, 0) < budget->size_max ? pool_refuse_memory(user, budget->users.rule.error)
+	                                              : pool_refuse(&budget->users, user);
+}
+
 int service_share_refuse(const struct service_share *share)
 {
-	return pool_refuse(&share->budget->users, &share->user);
+	return refuse(share->budget, &share->user);
 }
 
 /* ---- Turns ---- */
@@ -150,7 +175,8 @@ static void end_turn(struct service_share *share)
 static void give_turns(struct service_budget *budget, const struct service_share *asking)
 {
 	struct service_share *share, *next;
-	while ((share = TAILQ_FIRST(&budget->queue)) != NULL && budget->size + share->wanted_size <= budget->size_max) {
+	while ((share = TAILQ_FIRST(&budget->queue)) != NULL &&
+	       budget->size + share->wanted_size <= size_now(budget, 0)) {
 		budget->turn_ms = budget->clock_ms;
 		give_turn(share, asking);
 	}
@@ -165,7 +191,7 @@ static void give_turns(struct service_budget *budget, const struct service_share
 bool service_share_ask(struct service_share *share, size_t size)
 {
 	struct service_budget *budget = share->budget;
-	if (share->turn != TURN_GIVEN && is_plentiful(budget) && budget->size + size <= budget->size_max)
+	if (share->turn != TURN_GIVEN && is_plentiful(budget) && budget->size + size <= size_now(budget, 0))
 		return true;
 	if (share->turn != TURN_GIVEN && share->wait == SHARE_IDLE) {
 		share->wait = SHARE_DRAINING;
@@ -214,12 +240,12 @@ bool service_share_fits(struct service_share *share, size_t size)
 {
 	const struct service_budget *budget = share->budget;
 	return size <= SERVICE_SHARE_SMALL_SIZE || share->turn == TURN_USED ||
-	       budget->size + size <= budget->size_max + SERVICE_OVERDRAFT_SIZE || borrow(share, size);
+	       budget->size + size <= size_now(budget, SERVICE_OVERDRAFT_SIZE) || borrow(share, size);
 }
 
 bool service_share_is_overdrawn(const struct service_share *share)
 {
-	return share->budget->size > share->budget->size_max;
+	return share->budget->size > share->budget->size_max || ceiling_room(share->budget->size) == 0;
 }
 
 /* ---- Evicting ---- */
@@ -240,7 +266,7 @@ static void evict(struct service_budget *budget, uint64_t still_ms, size_t size_
 			continue;
 		size -= MIN(held, size);
 		if (budget->kind != SERVICE_COPIES)
-			pool_note(&budget->users, &user);
+			pool_reason(&user, refuse(budget, &user), false, (char[POOL_REASON_SIZE]){0}); /* forgets it */
 	}
 }
 
@@ -272,7 +298,7 @@ void service_share_moved(struct service_share *share, uint64_t total)
 void service_budget_look(struct service *service, enum service_budget_kind kind, uint64_t now_ms)
 {
 	struct service_budget *budget = &service->budgets[kind];
-	if (budget->size == 0 || now_ms < budget->looked_ms + LOOK_MS)
+	if ((budget->size == 0 && TAILQ_EMPTY(&budget->queue)) || now_ms < budget->looked_ms + LOOK_MS)
 		return;
 	budget->clock_ms += MIN(now_ms - budget->looked_ms, STEP_MS);
 	budget->looked_ms = now_ms;
@@ -285,10 +311,11 @@ void service_budget_look(struct service *service, enum service_budget_kind kind,
 	}
 	budget->may_lend = true;
 	give_turns(budget, NULL);
+	const size_t size_max = size_now(budget, 0);
 	if (!TAILQ_EMPTY(&budget->queue))
 		evict(budget, budget->clock_ms - budget->turn_ms >= SERVICE_JAM_MS ? SERVICE_JAM_MS : SERVICE_STALL_MS,
-		      budget->size_max - MIN(budget->queue_size, budget->size_max), NULL);
+		      size_max - MIN(budget->queue_size, size_max), NULL);
 	else if (budget->demanded)
-		evict(budget, SERVICE_PAUSE_MS, plenty_size(budget) - 1, NULL);
+		evict(budget, SERVICE_PAUSE_MS, MAX(plenty_size(budget), 1) - 1, NULL);
 	budget->demanded = false;
 }

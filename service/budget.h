@@ -25,6 +25,8 @@
  * copy, and reading that again fails with ESTALE if the record was trimmed meanwhile. Stalled network clients delay
  * other network readers until they are evicted, but never a mount.
  *
+ * A budget shrinks to what the ceiling (base/pool/ceiling.h) leaves it, and all of the above then begins earlier.
+ *
  * MEMORY in tests/docs/test_limits.py lists all of a member's pools, and adds them up for the manual. */
 #ifndef CLOG_SERVICE_BUDGET_H
 #define CLOG_SERVICE_BUDGET_H
@@ -42,6 +44,7 @@
 #define SERVICE_OVERDRAFT_SIZE (16u << 20)  /* bytes allowed beyond a budget, for work that cannot wait */
 #define SERVICE_SHARE_SMALL_SIZE (4u << 10) /* a share up to this size counts as empty */
 #define SERVICE_TURN_SIZE (2u << 20) /* bytes to ask for before a read: the answer with the largest record fits */
+#define SERVICE_SURE_SIZE (4U << 20) /* bytes of loans that even the ceiling allows, to users that hold nothing */
 #define SERVICE_TURN_READ_SIZE                                                                                         \
 	(32u << 10)                   /* bytes of records that a cursor fetches in a turn, but at least one record */
 #define SERVICE_MOVE_SIZE (16u << 10) /* bytes that a client must transfer to count as making progress */

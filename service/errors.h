@@ -23,6 +23,11 @@ static inline bool service_unknown(int code)
  * causes are known only to the server (client_cause). The sentence never contains the command's `name`. */
 bool service_explain(struct service *service, const struct service_command *command, int status,
                      struct clog_error *cause);
+/* The advice for a command's refusal whose name stands for several causes; else NULL, and that of its row applies. */
+const char *service_explain_advice(struct service *service, const struct service_command *command,
+                                   const struct clog_error *cause);
+/* That for MEMBER_NEEDED, where the caller knows the members in another way. */
+const char *service_explain_needed(bool has_other_voter);
 /* The same for a read or change of a key. */
 bool service_explain_key(int status, struct clog_error *cause);
 

@@ -34,6 +34,24 @@ static bool has_all_voters(struct service *service)
 	return voters >= SERVICE_VOTERS_MAX;
 }
 
+const char *service_explain_needed(bool has_other_voter)
+{
+	return has_other_voter ? "another change of the members is in progress, so try again in a moment"
+	                       : "it is the last voter, so trying again does not help; add another voter first";
+}
+
+const char *service_explain_advice(struct service *service, const struct service_command *command,
+                                   const struct clog_error *cause)
+{
+	struct service_member members[SERVICE_MEMBERS_MAX];
+	const bool applies = cause->refusal == REFUSAL_MEMBER_NEEDED && service != NULL;
+	const size_t count = applies ? service_members(service, members, SERVICE_MEMBERS_MAX) : 0;
+	bool has_other_voter = false;
+	for (size_t i = 0; i < count && i < SERVICE_MEMBERS_MAX; i++)
+		has_other_voter |= members[i].role == SERVICE_VOTER && members[i].id != command->member;
+	return count > 0 ? service_explain_needed(has_other_voter) : NULL;
+}
+
 static int explain_member(struct service *service, const struct service_command *command, int status,
                           struct clog_error *cause)
 {

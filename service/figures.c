@@ -1,5 +1,7 @@
 /* figures: the values of a member's metrics. */
 #include "service/cursor.h"
+
+#include "base/pool/ceiling.h"
 #include "service/readers/activity.h"
 
 #include <assert.h>
@@ -54,6 +56,10 @@ static void add_state(struct figures *figures, const struct service_state *state
 	add(figures, "level", state->level);
 	add(figures, "compression", state->compresses);
 	add(figures, "id_window_seconds", state->id_window_ms / 1e3);
+	add(figures, "ids", (double)state->id_count);
+	add(figures, "ids_max", (double)state->id_max);
+	add(figures, "memory_used_bytes", (double)ceiling_used());
+	add(figures, "memory_limit_bytes", (double)ceiling_limit());
 	add(figures, "term", (double)state->term);
 	add(figures, "commit_entry", (double)state->commit);
 	add(figures, "unconfirmed_reads_total", (double)state->unconfirmed);

@@ -51,6 +51,10 @@ struct service_id {
 /* for the rest of the request, */
 #define SERVICE_ID_EXCLUDES "an id cannot be combined with an expected offset, a lock or a session"
 
+/* Why an id does not protect an append. */
+#define SERVICE_ID_RELATIVE                                                                                            \
+	"a producer's time is relative, so a retry would have another time, and be appended again; give a date"
+
 /* Whether an id may have this many bytes. */
 static inline bool service_id_fits(size_t size)
 {

@@ -55,6 +55,8 @@ struct service_state {
 	unsigned level;                   /* of the formats that the cluster writes (levels.h); 0: not known */
 	bool compresses;                  /* the switch of compression.h is on */
 	uint32_t id_window_ms;            /* for appends with ids (ids.h); 0: they are off, or the leader is older */
+	uint64_t id_count, id_max;        /* the ids in the window, and how many this member admits as a leader */
+	uint64_t memory_size, memory_limit; /* of a client's server (base/pool/ceiling.h); 0: no limit, or not known */
 	bool roles_withheld;              /* SERVICE_WITHHELD_ROLES: the voters below may be worse off */
 	uint64_t self;                    /* this member's id */
 	uint64_t leader;                  /* its id, 0 while there is none */

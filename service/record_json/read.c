@@ -18,6 +18,7 @@
 #define LOWER_CASE "abcdefghijklmnopqrstuvwxyz"
 #define UPPER_CASE "ABCDEFGHIJKLMNOPQRSTUVWXYZ"
 #define BASE64_DIGITS UPPER_CASE LOWER_CASE "0123456789+/"
+#define MARK "\xef\xbb\xbf"
 #define WORD_SIZE_MAX 20u
 #define PRINTED_TIME "0000-00-00T00:00:00.000000000Z" /* 0 stands for any digit */
 
@@ -123,7 +124,7 @@ static int read_headers(struct record_json_reader *reader, const json_t *list, s
 	return 0;
 }
 
-static int read_time(const struct record_json_reader *reader, const json_t *json, uint64_t *time_ns,
+static int read_time(struct record_json_reader *reader, const json_t *json, uint64_t *time_ns,
                      struct clog_error *err)
 {
 	const bool strict = reader->mode == RECORD_JSON_STRICT;
@@ -143,6 +144,7 @@ static int read_time(const struct record_json_reader *reader, const json_t *json
 	const uint64_t now_ns = clock_ns(CLOCK_REALTIME);
 	if (service_parse_when(text, size, now_ns, time_ns, &cause) != 0)
 		return clog_error_set(err, -EINVAL, "invalid 'producer_time': %s", cause.text);
+	reader->has_relative_time |= service_when_is_relative(text, size, now_ns);
 	if (strict && *time_ns == 0)
 		return clog_error_set(err, -EINVAL, "'producer_time' must be after 1970-01-01T00:00Z");
 	return 0;
@@ -293,6 +295,7 @@ int record_json_read(struct record_json_reader *reader, json_t *json, struct ser
 	service_attributes_init(&attributes);
 	attributes.null = value.data == NULL;
 	rc = own ? -EINVAL : read_attributes(reader, &fields, &attributes, err);
+	batch->has_relative_time |= reader->has_relative_time;
 	if (rc == 0)
 		warn(&fields, value, &attributes, err);
 	if (rc != -EINVAL || !may_be_own || attributes.null)
@@ -322,15 +325,22 @@ void record_json_reader_finish(struct record_json_reader *reader)
 	*reader = (struct record_json_reader){0};
 }
 
+size_t record_json_mark_size(const char *line, size_t size)
+{
+	return size >= strlen(MARK) && memcmp(line, MARK, strlen(MARK)) == 0 ? strlen(MARK) : 0;
+}
+
 int record_json_read_line(enum record_json_mode mode, const char *line, size_t size, struct service_builder *batch,
                           struct clog_error *err)
 {
 	struct record_json_reader reader;
 	json_error_t wrong;
+	const size_t mark = record_json_mark_size(line, size);
 	int rc = record_json_reader_init(&reader, mode, size, err);
 	if (rc != 0)
 		return rc;
-	json_t *const json = json_loadb(line, size, JSON_REJECT_DUPLICATES | JSON_ALLOW_NUL | JSON_DECODE_ANY, &wrong);
+	json_t *const json = json_loadb(line + mark, size - mark,
+	                                JSON_REJECT_DUPLICATES | JSON_ALLOW_NUL | JSON_DECODE_ANY, &wrong);
 	if (json != NULL)
 		rc = record_json_read(&reader, json, batch, err);
 	else if (json_error_code(&wrong) == json_error_out_of_memory)

@@ -43,6 +43,7 @@ struct record_json_reader {
 	enum record_json_mode mode;
 	unsigned char *decoded; /* the bytes of the current record that came in base64 */
 	size_t size, capacity;
+	bool has_relative_time;
 };
 
 /* Prepares a reader for a document of `size` bytes. -EMSGSIZE or -ENOMEM, with a sentence; calling
@@ -58,7 +59,10 @@ void record_json_reader_finish(struct record_json_reader *reader);
  * is printable ASCII. */
 int record_json_read(struct record_json_reader *reader, struct json_t *json, struct service_builder *batch,
                      struct clog_error *err);
-/* Parses a line of JSON that holds one record, and adds that to the batch as record_json_read does. */
+/* The bytes of the byte order mark with which a line begins: 3 or 0. */
+size_t record_json_mark_size(const char *line, size_t size);
+/* Parses a line of JSON that holds one record, and adds that to the batch as record_json_read does. Any line may
+ * begin with a byte order mark, since files get joined. */
 int record_json_read_line(enum record_json_mode mode, const char *line, size_t size, struct service_builder *batch,
                           struct clog_error *err);
 

@@ -42,6 +42,8 @@ const char *service_size_print_rounded(uint64_t bytes, char text[SERVICE_SIZE_TE
 int service_parse_when(const char *text, size_t size, uint64_t now_ns, uint64_t *time_ns, struct clog_error *err);
 /* Like service_parse_when, but with UTC as the local zone, so that all processes agree. */
 int service_parse_when_utc(const char *text, size_t size, uint64_t now_ns, uint64_t *time_ns, struct clog_error *err);
+/* Whether a valid time, such as "now" or "09:00", would mean another one on another day. */
+bool service_when_is_relative(const char *text, size_t size, uint64_t now_ns);
 /* Whether a valid time is an ISO 8601 date that names no zone, which service_parse_when reads as UTC. */
 bool service_when_is_utc_date(const char *text);
 /* Writes a warning that a time without a zone was read as UTC, with the result time_ns. Returns whether this process's

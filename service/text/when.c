@@ -346,3 +346,11 @@ bool service_when_explain_utc(const char *text, uint64_t time_ns, struct clog_er
 	               local, strchr(text, ':') == NULL ? "a space and " : "", zone);
 	return true;
 }
+
+bool service_when_is_relative(const char *text, size_t size, uint64_t now_ns)
+{
+	const uint64_t span_ns = UINT64_C(25 * 3600) * 1000000000; /* longer than any day */
+	uint64_t first_ns, later_ns;
+	return service_parse_when(text, size, now_ns, &first_ns, NULL) == 0 &&
+	       service_parse_when(text, size, now_ns + span_ns, &later_ns, NULL) == 0 && first_ns != later_ns;
+}

@@ -1,6 +1,8 @@
 /* Budgets, with shares that note when they are woken or evicted. */
 #include "service/service.h"
 
+#include "base/pool/ceiling.h"
+
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -254,6 +256,24 @@ static void the_least_recently_used_copy_goes_at_once(void **state)
 	assert_int_equal(evictions, 1);
 }
 
+static size_t measure_too_much(bool is_short)
+{
+	return 128 * UNIT;
+}
+
+static void users_that_hold_nothing_read_even_beyond_the_ceiling(void **state)
+{
+	service.budgets[SERVICE_ANSWERS].reserve.rule.reserve = 4 * SERVICE_SURE_SIZE;
+	ceiling_set(128 * UNIT, measure_too_much);
+	for (unsigned i = 0; i < CLIENTS; i++)
+		assign(i, 1 + i / 2, false);
+	for (unsigned i = 0; i < CLIENTS; i++)
+		assert_int_equal(answer(i), i % 2 == 0 && i / 2 < SERVICE_SURE_SIZE / UNIT);
+	service_share_hold(&clients[0].share, 0);
+	assert_true(answer(1));
+	ceiling_set(0, NULL);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -261,6 +281,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		TEST(users_that_hold_little_pass_the_queue_on_a_loan),
 		TEST(a_full_overdraft_leaves_room_for_other_users),
+		TEST(users_that_hold_nothing_read_even_beyond_the_ceiling),
 		TEST(turns_go_out_in_the_order_of_asking),
 		TEST(a_share_gets_no_turn_before_its_client_has_taken_its_answer),
 		TEST(a_share_that_still_holds_memory_is_woken_when_there_is_plenty),

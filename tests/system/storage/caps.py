@@ -76,7 +76,7 @@ class Alone(Capped):
         self.assertIn("cap", answer.json["error"]["message"])
         self.clog("--log", "a", "append", feed=b"x", status=1)
         self.assertEqual(self.complaint.count("has reached its size cap"), 1)
-        self.assertIn("clog retain LOG --cap", self.complaint)
+        self.assertIn("clog retain a --cap", self.complaint)
         client, raw = stubs.Client(server), Raw(f"{self.net}.1")
         self.addCleanup(client.close)
         self.addCleanup(raw.close)
