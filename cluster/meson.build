@@ -16,7 +16,7 @@ cluster_sources = files(
   'replay.c', 'timers.c',
   'append/answer.c', 'append/append.c', 'append/batch.c', 'append/due.c', 'append/forward.c', 'append/ids.c',
   'append/ids_log.c', 'append/level.c', 'append/place.c', 'append/produce.c', 'append/propose.c', 'append/receipts.c',
-  'append/spans.c',
+  'append/spans.c', 'append/writers.c',
   'commands/ask.c', 'commands/change.c', 'commands/command.c', 'commands/controls.c', 'commands/creation.c', 'commands/effect.c',
   'commands/paging.c', 'commands/promise.c', 'commands/survey.c',
   'core/age.c', 'core/clock.c', 'core/disk.c', 'core/early.c', 'core/echo.c', 'core/force.c', 'core/guard.c',

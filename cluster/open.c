@@ -1,4 +1,6 @@
 #include "cluster/data/birth.h"
+
+#include "base/pool/ceiling.h"
 #include "cluster/data/first_level.h"
 #include "cluster/data/origin.h"
 #include "cluster/inspect.h"
@@ -349,6 +351,7 @@ static int open_parts(struct cluster *cluster, const struct cluster_options *opt
 	                                  .segment_size = options->segment_size,
 	                                  .reserve_size = options->reserve_size != 0 ? options->reserve_size
 	                                                                             : CLUSTER_RESERVE_SIZE,
+	                                  .pool_size = ceiling_part(LOG_POOL_SIZE_DEFAULT, CEILING_CACHE_PARTS),
 	                                  .copied = copied,
 	                                  .state_cb = entries_state,
 	                                  .arg = cluster};

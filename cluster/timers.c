@@ -133,6 +133,7 @@ void timers_tick(struct cluster *cluster, uint64_t now_ms)
 	if (due->check_at == 0 || now_ms < due->check_at)
 		return;
 	progress_ticked(cluster, now_ms - due->check_at);
+	ids_are_stale(cluster);
 	due->check_at = 0;
 	due->repeats = now_ms >= due->repeat_at;
 	if (due->repeats)

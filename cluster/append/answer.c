@@ -105,6 +105,8 @@ static void answer(struct cluster *cluster, struct batch *batch, int status)
 		/* The callback may free it. */
 		next = append->next;
 		place_finish(batch, append, status);
+		if (append->status == -ETOOMANYREFS && !cluster_leads(cluster))
+			writers_report_forwarded(cluster, &batch->parts[append->run].receipt);
 		times.begun_ns = append->begun_ns;
 		if (status == 0)
 			observe_append(&times);

@@ -148,6 +148,8 @@ static int judge(struct cluster *cluster, const struct service_append *append, c
 	const bool is_new = append->session == 0 && append->producer.id == 0 && append->id == NULL;
 	if (append->id != NULL && level_lacks(cluster, SERVICE_IDS_LEVEL) && members_id_window_ms(cluster) == 0)
 		return -ENOPROTOOPT;
+	if (append->id != NULL && ids_are_stale(cluster))
+		return -EHOSTUNREACH;
 	if (is_new && place_is_capped(row, load->size))
 		return -EDQUOT;
 	if (!load->dues.any || (!is_new && load->level == 0))
@@ -164,7 +166,7 @@ void append_init(struct cluster *cluster)
 		.count.rule = {"appends", "too many appends waiting at this member (at most 65,536)", -EAGAIN,
 	                       POOL_SIZES(CLUSTER_QUEUE_COUNT_MAX)},
 		.size.rule = {"append_bytes", "too much data waiting to be appended at this member (at most 64 MiB)",
-	                      -EAGAIN, POOL_SIZES(CLUSTER_QUEUE_SIZE_MAX)}};
+	                      -EAGAIN, POOL_SIZES(CLUSTER_QUEUE_SIZE_MAX), .bytes = 1}};
 	dedup_init(&cluster->appends.dedup);
 	ids_reset(cluster);
 }

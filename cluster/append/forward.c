@@ -385,7 +385,8 @@ void forward_receive(struct cluster *cluster, const struct message *message)
 	/* One that was sent in another term may have been refused by that term's leader since: its sender asks again. */
 	if (!cluster_leads(cluster) || message->term != core_term(cluster->core) ||
 	    (request->session == 0) != (request->sequence == 0) || cluster->stopping ||
-	    !pool_allows(&cluster->appends.backlog.size, &sender, message->size))
+	    (cluster->appends.backlog.size.total > 0 &&
+	     !pool_allows(&cluster->appends.backlog.size, &sender, message->size)))
 		return;
 	for (enum batch_state state = BATCH_WAITING; state < BATCH_DONE; state++)
 		if (is_known(BATCH_FIRST(cluster, state), message->from, request))

@@ -1,6 +1,8 @@
 /* Batches of appends with ids, and the leader's verdicts on their parts. ids.h has the rules. */
 #include "cluster/state.h"
 
+#include "base/observe/observe.h"
+
 #include <errno.h>
 
 /* Election timeouts for which appends wait for the repair of a receipt. Later ones are refused at once. */
@@ -16,6 +18,19 @@ static uint32_t next_caller(struct cluster *cluster)
 	return ++ids->caller;
 }
 
+bool ids_are_stale(struct cluster *cluster)
+{
+	struct ids *ids = &cluster->appends.ids;
+	const uint64_t now_ms = cluster_now(cluster), due_ms = cluster->due.check_at;
+	if (due_ms != 0 && now_ms >= due_ms + IDS_STILL_MS) {
+		if (now_ms >= ids->wary_ms)
+			observe_event(OBSERVE_WARNING, "stood_still",
+			              OBSERVE_NUMBER("seconds", (now_ms - due_ms) / 1000));
+		ids->wary_ms = now_ms + cluster->deadline_ms;
+	}
+	return now_ms < ids->wary_ms;
+}
+
 void ids_add(struct cluster *cluster, struct batch *batch, const struct service_append *append,
              const struct service_batch *records)
 {
@@ -24,6 +39,7 @@ void ids_add(struct cluster *cluster, struct batch *batch, const struct service_
 	*part = (struct part){.receipt = receipt_make(append, records)};
 	if (part->receipt.caller == 0)
 		part->receipt.caller = next_caller(cluster);
+	writers_note(cluster, &part->receipt, append->id->principal);
 }
 
 static bool is_late(const struct cluster *cluster, const struct batch *batch)
@@ -69,6 +85,13 @@ int ids_receive(const struct cluster *cluster, struct batch *batch, const void *
 
 /* ---- The leader's verdicts ---- */
 
+static int refuse_for_memory(void)
+{
+	char unused[POOL_REASON_SIZE]; /* taking it keeps the sentence from a later answer */
+	pool_reason(&(struct pool_user){0}, pool_refuse_memory(NULL, -ETOOMANYREFS), false, unused);
+	return -ETOOMANYREFS;
+}
+
 /* The error with which the leader refuses a batch without looking at its parts; else 0. */
 static int obstacle_of(const struct cluster *cluster, const struct batch *batch)
 {
@@ -111,9 +134,15 @@ static int place_new(struct cluster *cluster, struct log_run *run, struct receip
 	if (due_is_overtaken(catalog, &log->log, dues))
 		return -ERANGE;
 	receipt.offset = log->log.next_offset;
-	int rc = receipts_admit(&ids->table, &receipt);
-	if (rc == 0)
-		rc = buffer_reserve(&ids->gathered, RECEIPT_SIZE) == 0 ? receipts_add(&ids->table, &receipt) : -ENOMEM;
+	if (receipts_admit(&ids->table, &receipt) != 0) {
+		writers_report(cluster, &receipt);
+		return -ETOOMANYREFS;
+	}
+	if (!receipts_fit(&ids->table, 1))
+		return refuse_for_memory();
+	if (buffer_reserve(&ids->gathered, RECEIPT_SIZE) != 0)
+		return -ENOMEM;
+	const int rc = receipts_add(&ids->table, &receipt);
 	if (rc != 0)
 		return rc;
 	receipt_encode(&receipt, buffer_end(&ids->gathered));
@@ -156,7 +185,7 @@ bool ids_place(struct cluster *cluster, struct batch *batch, bool first)
 	batch->exposed_before = batch->exposed;
 	const int refusal = obstacle_of(cluster, batch);
 	if (refusal != 0) {
-		append_settle(cluster, batch, refusal, 0, 0);
+		append_settle(cluster, batch, refusal == -ETOOMANYREFS ? refuse_for_memory() : refusal, 0, 0);
 		return false;
 	}
 	for (uint32_t i = 0; i < batch->run_count; i++) {

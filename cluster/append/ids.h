@@ -16,11 +16,15 @@
  * 6. No try of an append is sent or decided after its deadline, which is well within the window. Otherwise it could
  *    arrive when the receipt of another try has expired.
  * 7. An older leader gets no ids. If one does, it drops the batch as malformed.
+ * 8. A try that has waited in a socket has no deadline yet. So a member that has stood still for IDS_STILL_MS refuses
+ *    appends with ids for as long as an append may wait, which empties its sockets of the old ones.
+ * 9. A leader without the memory for the table does not fill it, and refuses all ids until enough have expired.
  *
  * The setting SERVICE_IDS_KEY turns ids on. The hidden log follows it, and is created for the first append with an id.
  *
  *   ids.c        the batches, and the leader's verdicts     receipts.c   digests, and the table
- *   ids_log.c    the setting and the hidden log; fills the table */
+ *   ids_log.c    the setting and the hidden log; fills the table
+ *   writers.c    names the principals in a report of a full table */
 #ifndef CLOG_CLUSTER_APPEND_IDS_H
 #define CLOG_CLUSTER_APPEND_IDS_H
 
@@ -28,6 +32,9 @@
 #include "cluster/append/batch.h"
 
 struct control;
+
+#define IDS_STILL_MS (SERVICE_ID_WINDOW_MS / 10) /* what the deadlines of a try leave of the window */
+#define IDS_WRITERS 64U                          /* principals whose names a member remembers */
 
 /* The leader's state. Receipts are numbered by their positions in the hidden log's stream. */
 struct ids {
@@ -42,12 +49,16 @@ struct ids {
 	uint64_t begun_ms;  /* when the table was reset; all receipts to be read are older */
 	uint64_t failed_ms; /* since when the record at `offset` is unreadable; 0: it is not */
 	uint64_t again_ms;  /* no read begins before this time */
-	int refusal;        /* why the hidden log could not be created in this turn; else 0 */
+	int refusal;        /* why the hidden log could not be created or read in this turn; else 0 */
 	uint32_t caller;    /* of every member: counts its appends, to give each a service_id.caller */
+	uint64_t wary_ms;   /* of every member: it refuses ids until then (rule 8) */
+	struct pool_user writers[IDS_WRITERS];
 };
 
 /* ---- ids.c ---- */
 
+/* Whether the member has stood still lately (rule 8). Call it also before each tick, which would hide that. */
+bool ids_are_stale(struct cluster *cluster);
 /* Records the receipt of an append in its batch. Call it after place_add. */
 void ids_add(struct cluster *cluster, struct batch *batch, const struct service_append *append,
              const struct service_batch *records);
@@ -85,5 +96,14 @@ void ids_advance(struct cluster *cluster);
 bool ids_busy(const struct cluster *cluster);
 /* Frees the table, because the term has ended or the member closes. */
 void ids_reset(struct cluster *cluster);
+
+/* ---- writers.c ---- */
+
+/* Remembers the name of a receipt's principal. */
+void writers_note(struct cluster *cluster, const struct receipt *receipt, const char *principal);
+/* As leader: reports that the table has no room for the receipt, and who has the most there. */
+void writers_report(struct cluster *cluster, const struct receipt *receipt);
+/* As follower: reports the same refusal, with the number by which the leader calls a principal that it cannot name. */
+void writers_report_forwarded(struct cluster *cluster, const struct receipt *receipt);
 
 #endif

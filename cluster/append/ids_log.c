@@ -221,7 +221,11 @@ static void follow_log(struct cluster *cluster, uint32_t id)
 		receipts_drop(&ids->table, MIN(first, ids->table.first + DROPPED_MAX));
 		cluster->host->wake_soon(cluster->host);
 	}
-	if (served != NULL && ids->offset < log->next_offset && !ids->reading && cluster_now(cluster) >= ids->again_ms)
+	if (served == NULL || ids->offset >= log->next_offset || ids->reading)
+		return;
+	if (!receipts_fit(&ids->table, (log->stream_end - ids->position) / RECEIPT_SIZE))
+		ids->refusal = -ETOOMANYREFS;
+	else if (cluster_now(cluster) >= ids->again_ms)
 		read_piece(cluster);
 }
 
@@ -257,6 +261,7 @@ void ids_advance(struct cluster *cluster)
 	const struct catalog *catalog = &cluster->machine.logs;
 	const uint64_t entry = cluster->machine.entry;
 	ids->refusal = 0;
+	receipts_follow_ceiling(&ids->table);
 	if (!cluster_ready(cluster) || catalog->lost || cluster->failure != 0)
 		return;
 	propose_check(cluster, tend_log(cluster));

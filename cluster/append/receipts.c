@@ -1,6 +1,7 @@
 #include "cluster/append/receipts.h"
 
 #include "base/hash/hash.h"
+#include "base/pool/ceiling.h"
 #include "cluster/mutant.h"
 
 #include <assert.h>
@@ -9,6 +10,7 @@
 #include <sodium.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #ifndef CLOG_SIMULATED
 #define CHUNK_BITS 14U
@@ -22,6 +24,8 @@
 #define CHUNKS (HELD_MAX / CHUNK_COUNT + 1)
 #define SHARES 8192U /* principals whose hashes are equal modulo this have one share */
 #define OWNERS_RESERVE 32768U
+#define ROW_SIZE (RECEIPT_SIZE + sizeof(uint32_t)) /* bytes of memory for a receipt */
+#define PAGE_BYTES 4096U                           /* of the buckets, that a receipt may bring into memory */
 
 /* ---- Receipts ---- */
 
@@ -54,12 +58,17 @@ static void hash_records(crypto_generichash_state *state, const struct service_b
 }
 
 /* The key is fixed, since all members must agree. Choosing a name for its hash gains only another's share. */
-static uint32_t hash_principal(const struct service_id *id)
+uint32_t receipt_principal(const char *name, bool is_owner)
 {
 	static const unsigned char key[crypto_shorthash_KEYBYTES];
 	uint64_t hash;
-	crypto_shorthash((unsigned char *)&hash, (const unsigned char *)id->principal, strlen(id->principal), key);
-	return (uint32_t)le64toh(hash);
+	crypto_shorthash((unsigned char *)&hash, (const unsigned char *)name, strlen(name), key);
+	return (uint32_t)le64toh(hash) << 1 | is_owner;
+}
+
+uint64_t receipt_user(uint32_t principal)
+{
+	return principal % SHARES + 1;
 }
 
 struct receipt receipt_make(const struct service_append *append, const struct service_batch *records)
@@ -77,7 +86,7 @@ struct receipt receipt_make(const struct service_append *append, const struct se
 	crypto_generichash_final(&state, (unsigned char *)digest, sizeof digest);
 	return (struct receipt){.digest = {le64toh(digest[0]), le64toh(digest[1])},
 	                        .caller = id->caller,
-	                        .principal = hash_principal(id) << 1 | append->user->owner};
+	                        .principal = receipt_principal(id->principal, append->user->owner)};
 }
 
 /* Converts between host byte order and little-endian, in either direction. */
@@ -146,11 +155,9 @@ static uint32_t distance_of(const struct receipts *table, const uint32_t *bucket
 	return distance <= table->end - table->first ? distance : 0;
 }
 
-/* The leader does not know the names of other members' principals. */
 static struct pool_user user_of(const struct receipt *receipt)
 {
-	return (struct pool_user){
-		.id = receipt->principal % SHARES + 1, .owner = receipt->principal & 1, .name = "a writer"};
+	return (struct pool_user){.id = receipt_user(receipt->principal), .owner = receipt->principal & 1};
 }
 
 static void count(struct receipts *table, const struct receipt *receipt, bool adds)
@@ -160,17 +167,29 @@ static void count(struct receipts *table, const struct receipt *receipt, bool ad
 	pool_force(&table->pool, &user, share, adds ? share->size + 1 : share->size - 1);
 }
 
+/* With the reserves. */
+static size_t capacity_now(void)
+{
+	const size_t size = ceiling_table_size() - MIN(ceiling_table_size() / 2, sizeof(struct receipts_index));
+	return MIN(size / ROW_SIZE, (size_t)RECEIPTS_CAPACITY);
+}
+
+static struct pool_rule make_rule(void)
+{
+	const size_t limit = (size_t)((uint64_t)capacity_now() * SERVICE_IDS_MAX / RECEIPTS_CAPACITY);
+	const size_t owners = capacity_now() / (RECEIPTS_CAPACITY / OWNERS_RESERVE);
+	const char *const text = limit == SERVICE_IDS_MAX ? refusal_of(-ETOOMANYREFS)->sentence
+	                                                  : "too many append ids in the window for the leader's memory";
+	return (struct pool_rule){"ids", text, -ETOOMANYREFS, limit, capacity_now() - limit - owners, owners};
+}
+
 void receipts_reset(struct receipts *table, uint64_t first)
 {
 	for (size_t i = 0; table->index != NULL && i < CHUNKS; i++)
 		free(table->index->chunks[i]);
 	pool_finish(&table->pool);
 	free(table->index);
-	*table = (struct receipts){.first = first,
-	                           .end = first,
-	                           .pool.rule = {"ids", refusal_of(-ETOOMANYREFS)->sentence, -ETOOMANYREFS,
-	                                         SERVICE_IDS_MAX, RECEIPTS_CAPACITY - SERVICE_IDS_MAX - OWNERS_RESERVE,
-	                                         OWNERS_RESERVE}};
+	*table = (struct receipts){.first = first, .end = first, .pool.rule = make_rule()};
 }
 
 const struct receipt *receipts_find(const struct receipts *table, const struct receipt *receipt)
@@ -187,13 +206,25 @@ const struct receipt *receipts_find(const struct receipts *table, const struct r
 	return NULL;
 }
 
-int receipts_admit(struct receipts *table, const struct receipt *receipt)
+void receipts_follow_ceiling(struct receipts *table)
+{
+	if (table->memory_limit != ceiling_limit())
+		table->pool.rule = make_rule();
+	table->memory_limit = ceiling_limit();
+}
+
+int receipts_admit(const struct receipts *table, const struct receipt *receipt)
 {
 	const struct pool_user user = user_of(receipt);
-	if (pool_allows(&table->pool, &user, 1))
-		return 0;
-	pool_note(&table->pool, &user);
-	return table->pool.rule.error;
+	return pool_allows(&table->pool, &user, 1) ? 0 : table->pool.rule.error;
+}
+
+bool receipts_fit(const struct receipts *table, uint64_t more)
+{
+	const size_t index_size = table->index == NULL ? MIN(more * PAGE_BYTES, sizeof *table->index) : 0;
+	return ceiling_limit() == 0 ||
+	       ((capacity_now() == RECEIPTS_CAPACITY || table->end - table->first + more <= capacity_now()) &&
+	        more * ROW_SIZE + index_size <= ceiling_left());
 }
 
 int receipts_add(struct receipts *table, const struct receipt *receipt)

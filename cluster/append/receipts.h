@@ -21,6 +21,9 @@ struct receipt {
 
 /* Makes the receipt of an append, but for its offset. The digest is a format: every version must get the same. */
 struct receipt receipt_make(const struct service_append *append, const struct service_batch *records);
+/* The field `principal` for a name, and the id of its user in the table's pool. */
+uint32_t receipt_principal(const char *name, bool is_owner);
+uint64_t receipt_user(uint32_t principal);
 void receipt_encode(const struct receipt *receipt, void *to);
 struct receipt receipt_decode(const void *from);
 
@@ -31,7 +34,8 @@ struct receipts_index;
 /* A zeroed table is empty, and has no memory. */
 struct receipts {
 	uint64_t first, end; /* the numbers of the oldest receipt, and of the next one */
-	struct pool pool;    /* counts each principal's receipts */
+	struct pool pool;    /* counts each principal's receipts; its limit is lower if memory is small */
+	size_t memory_limit; /* for which that was set */
 	struct receipts_index *index;
 };
 
@@ -39,9 +43,12 @@ struct receipts {
 void receipts_reset(struct receipts *table, uint64_t first);
 /* The newest receipt with this one's digest, or NULL. It is valid until the table changes. */
 const struct receipt *receipts_find(const struct receipts *table, const struct receipt *receipt);
-/* Returns 0 if the table has room for another receipt of this one's principal. Otherwise it reports the refusal as a
- * pool does, and returns -ETOOMANYREFS. */
-int receipts_admit(struct receipts *table, const struct receipt *receipt);
+/* Adjusts the table's limit if that on memory has changed. */
+void receipts_follow_ceiling(struct receipts *table);
+/* Returns 0 if the table has room for another receipt of this one's principal, else -ETOOMANYREFS. */
+int receipts_admit(const struct receipts *table, const struct receipt *receipt);
+/* Whether the ceiling has room for the table with so many more receipts. */
+bool receipts_fit(const struct receipts *table, uint64_t more);
 /* Adds a receipt, whatever its principal holds. -ENOMEM; -ETOOMANYREFS at twice RECEIPTS_CAPACITY. */
 int receipts_add(struct receipts *table, const struct receipt *receipt);
 /* Takes back the receipts from that number on. */

@@ -1,5 +1,7 @@
 #include "cluster/state.h"
 
+#include "base/pool/ceiling.h"
+
 #include <errno.h>
 #include <sys/param.h>
 
@@ -71,7 +73,8 @@ static void take_record(struct estimate *estimate, const struct service_record *
 		count(estimate, record, row != NULL && row->offset > record->offset);
 		return;
 	}
-	if (row == NULL && key.data != NULL && estimate->table.size < ESTIMATE_TABLE_SIZE_MAX)
+	if (row == NULL && key.data != NULL &&
+	    estimate->table.size < ceiling_part(ESTIMATE_TABLE_SIZE_MAX, CEILING_CACHE_PARTS))
 		row = table_add(&estimate->table, key, place);
 	if (row != NULL)
 		row->offset = MAX(row->offset, record->offset);

@@ -1,5 +1,6 @@
 #include "cluster/state.h"
 
+#include "base/pool/ceiling.h"
 #include "base/state/state.h"
 
 #include <assert.h>
@@ -198,8 +199,9 @@ static int take_range(struct index *index)
 static void keep_limits(struct index *index)
 {
 	index_room_leave_reserve(index);
-	if (is_narrow(index) || make_room(index) || index_room_enter_reserve(index))
+	if (is_narrow(index) || (make_room(index) && ceiling_left() > 0) || index_room_enter_reserve(index))
 		return;
+	index_room_report(index);
 	empty(index);
 	index->refused_ms = cluster_now(index->cluster);
 	index->refused_first = row_of(index)->log.first_offset;

@@ -120,6 +120,8 @@ void index_room_sweep(struct indexes *indexes);
 bool index_room_is_swept(const struct indexes *indexes);
 /* Whether the indexes exceed their limits. It first frees as many removed rows as it takes to stay within them. */
 bool index_room_is_exceeded(struct indexes *indexes);
+/* Call it before emptying an index that finds no room. Reports the ceiling, if no other limit is the cause. */
+void index_room_report(const struct index *index);
 /* Moves an index from the totals to the reserve. False if it needs more than half of what the others leave there. */
 bool index_room_enter_reserve(struct index *index);
 /* Moves an index back to the totals, if it is in the reserve. */

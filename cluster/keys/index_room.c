@@ -2,7 +2,10 @@
  * which takes the small ones for which the limits leave no room. So one large log cannot lock out all others. */
 #include "cluster/state.h"
 
+#include "base/pool/ceiling.h"
+
 #include <assert.h>
+#include <errno.h>
 #include <sys/param.h>
 
 #define KEY_WEIGHT (SERVICE_KEYS_SIZE_MAX / SERVICE_KEYS_MAX) /* the least bytes that a key takes of the reserve */
@@ -14,7 +17,7 @@ static bool counts_towards_limits(const struct index *index)
 
 void index_room_init(struct indexes *indexes)
 {
-	indexes->reserve.rule = (struct pool_rule){.reserve = INDEX_RESERVE_SIZE};
+	indexes->reserve.rule = (struct pool_rule){.reserve = ceiling_part(INDEX_RESERVE_SIZE, CEILING_CACHE_PARTS)};
 }
 
 void index_room_assert(const struct indexes *indexes)
@@ -57,7 +60,7 @@ void index_room_sweep(struct indexes *indexes)
 
 static bool exceeds(size_t count, size_t size)
 {
-	return count > SERVICE_KEYS_MAX || size > SERVICE_KEYS_SIZE_MAX;
+	return count > SERVICE_KEYS_MAX || size > MIN(SERVICE_KEYS_SIZE_MAX, ceiling_table_size());
 }
 
 bool index_room_is_exceeded(struct indexes *indexes)
@@ -66,6 +69,13 @@ bool index_room_is_exceeded(struct indexes *indexes)
 	while (exceeds(indexes->count + garbage->count, indexes->size + garbage->size) && !index_room_is_swept(indexes))
 		index_room_sweep(indexes);
 	return exceeds(indexes->count, indexes->size);
+}
+
+void index_room_report(const struct index *index)
+{
+	const struct indexes *const indexes = &index->cluster->keys.indexes;
+	if (indexes->count <= SERVICE_KEYS_MAX && indexes->size <= SERVICE_KEYS_SIZE_MAX)
+		pool_refuse_memory(NULL, -ENOBUFS);
 }
 
 /* Many principals may use one index, so the users of the reserve are the logs. */

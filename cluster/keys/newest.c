@@ -1,5 +1,6 @@
 #include "cluster/keys/newest.h"
 
+#include "base/pool/ceiling.h"
 #include "log/views.h"
 
 #include <assert.h>
@@ -95,7 +96,7 @@ static uint32_t *find_slot(const struct newest *newest, struct service_bytes key
 static bool has_room(const struct newest *newest, struct service_bytes key)
 {
 	return newest->end == UINT64_MAX && newest->key_count < newest->slot_count / 2 &&
-	       row_size(key.size) <= NEWEST_ROWS_SIZE_MAX - newest->rows_size;
+	       row_size(key.size) <= newest->rows_capacity - newest->rows_size;
 }
 
 /* Stores a new key, and returns the value for its slot in the hash table. */
@@ -118,12 +119,16 @@ int newest_init(struct newest *newest, uint64_t count, uint64_t random)
 	                          .slot_count = 2,
 	                          .end = UINT64_MAX,
 	                          .marks_size = (size_t)MIN(count, NEWEST_MARKS_MAX - 1) / MARKS_PER_BYTE + 1};
-	while (newest->slot_count / 2 < MIN(count, NEWEST_KEYS_MAX))
+	const size_t share_size = ceiling_part(NEWEST_ROWS_SIZE_MAX, CEILING_CACHE_PARTS);
+	const size_t rows_size_max = MAX(share_size, row_size(KEY_SIZE_END));
+	const size_t keys_max = MIN(NEWEST_KEYS_MAX, rows_size_max / row_size(2 * sizeof(uint64_t)));
+	while (newest->slot_count / 2 < MIN(count, keys_max))
 		newest->slot_count *= 2;
 	const uint64_t rows_size = (uint64_t)newest->slot_count / 2 * row_size(KEY_SIZE_END);
 	/* Nothing grows later, which would hold up the loop. Pages take memory only once they are used. */
 	newest->slots = calloc(newest->slot_count, sizeof *newest->slots);
-	newest->rows = malloc((size_t)MIN(rows_size, NEWEST_ROWS_SIZE_MAX));
+	newest->rows_capacity = (uint32_t)MIN(rows_size, rows_size_max);
+	newest->rows = malloc(newest->rows_capacity);
 	newest->marks = calloc(newest->marks_size, 1);
 	return newest->slots != NULL && newest->rows != NULL && newest->marks != NULL ? 0 : -ENOMEM;
 }

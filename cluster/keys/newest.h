@@ -28,7 +28,7 @@ struct newest {
 	/* A hash table with linear probing. At least half of the slots are free. */
 	uint32_t *slots, slot_count;
 	char *rows;
-	uint32_t rows_size, key_count;
+	uint32_t rows_size, rows_capacity, key_count;
 	uint64_t end; /* the number of the first record whose key did not fit in this round, or UINT64_MAX */
 	uint8_t *marks;
 	size_t marks_size;

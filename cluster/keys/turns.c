@@ -1,5 +1,7 @@
 #include "cluster/state.h"
 
+#include "base/pool/ceiling.h"
+
 #include <stdlib.h>
 
 static size_t table_size(const struct pass *pass)
@@ -17,7 +19,7 @@ static bool has_room(const struct cluster *cluster)
 		count++;
 		size += table_size(paused);
 	}
-	return count <= PASS_PAUSED_MAX && size <= PASS_PAUSED_SIZE_MAX;
+	return count <= PASS_PAUSED_MAX && size <= ceiling_part(PASS_PAUSED_SIZE_MAX, CEILING_CACHE_PARTS);
 }
 
 static void drop(struct pass **at)

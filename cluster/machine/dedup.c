@@ -1,6 +1,7 @@
 #include "cluster/machine/dedup.h"
 
 #include "base/chain/chain.h"
+#include "base/pool/ceiling.h"
 #include "cluster/machine/control.h"
 #include "cluster/machine/results.h"
 #include "cluster/mutant.h"
@@ -89,7 +90,7 @@ static bool reserve(struct dedup *dedup, struct dedup_session *session, uint32_t
 
 void dedup_init(struct dedup *dedup)
 {
-	*dedup = (struct dedup){.size_max = DEDUP_SIZE_MAX};
+	*dedup = (struct dedup){.size_max = ceiling_part(DEDUP_SIZE_MAX, CEILING_CACHE_PARTS)};
 	TAILQ_INIT(&dedup->sessions);
 }
 

@@ -37,11 +37,14 @@ void members_state(const struct cluster *cluster, struct service_state *state)
 	/* A spare gets no entries, so it would miss a raise. */
 	const unsigned level = catalog_level(&cluster->logs.served);
 	const struct catalog *const served = &cluster->logs.served;
+	const struct catalog_row *const receipts = served->receipts != 0 ? catalog_row(served, served->receipts) : NULL;
 	*state = (struct service_state){.log_count = catalog_offered_count(served) - catalog_active(served),
 	                                .log_room = SERVICE_LOGS_MAX + catalog_active(served) - served->count,
 	                                .level = cluster->members.spare && level < SERVICE_LEVEL_MAX ? 0 : level,
 	                                .compresses = served->compresses,
 	                                .id_window_ms = members_id_window_ms(cluster),
+	                                .id_count = receipts != NULL ? service_log_size(&receipts->log) / RECEIPT_SIZE : 0,
+	                                .id_max = cluster->appends.ids.table.pool.rule.limit,
 	                                .logs_entry = cluster->logs.served.changed,
 	                                .start_ns = cluster->start_ns,
 	                                .term = cluster->started ? core_term(cluster->core) : cluster->vote.term,

@@ -10,6 +10,8 @@
  * on separate disks every append would wait for the slower of two fixed members. */
 #include "cluster/state.h"
 
+#include "base/pool/ceiling.h"
+
 #include <errno.h>
 
 /* Resets the stream of entries to a member. The result of a disk read that is still running will be discarded. */
@@ -59,7 +61,7 @@ static void note_durable(struct flow *flow, uint64_t entry)
 /* Whether more may be sent to the peer. One with a full disk gets a single piece at a time, since it may refuse it. */
 static bool has_window(const struct peer *peer)
 {
-	return peer->flow.size < (peer->full ? 1 : FLOW_WINDOW_SIZE);
+	return peer->flow.size < (peer->full ? 1 : ceiling_part(FLOW_WINDOW_SIZE, 2 * CEILING_CACHE_PARTS));
 }
 
 /* ---- Sending ---- */

@@ -25,7 +25,7 @@ foreach place, more : {'several_allocation': [test_allocation_dep], 'members/joi
     'peers/sender': [], 'append/deadline': [], 'commands/commands': [], 'machine/settings': [], 'append/under': [], 'peers/malformed': [], 'limits': [], 'pools': [], 'peers/mend': [],
     'peers/lost_terms': [],
     'storage/full': [], 'peers/catchup': [], 'append/conditional': [], 'append/forward': [], 'append/produce': [], 'members/roles': [],
-    'core/clock_others': [], 'core/early': [], 'append/due': [], 'append/evicted': [], 'append/ids': [], 'append/receipts': [],
+    'core/clock_others': [], 'core/early': [], 'append/due': [], 'append/evicted': [], 'append/ids': [], 'append/receipts': [], 'append/stale': [],
     'peers/validate': [], 'peers/flow': [], 'peers/slow_link': [], 'peers/refresh': [], 'members/transfer': [], 'members/presence': [],
     'members/probation': [], 'members/progress': [], 'data/birth': [],
     'data/recover': [],
