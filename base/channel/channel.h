@@ -37,8 +37,10 @@ void channels_destroy(struct channels *channels, void (*closed)(void *arg), void
 
 /* Puts these channels, which are those of clients, under the loop's budget (base/turn/turn.h), if that is open. Call it
  * before the first is accepted. Their reading and their callbacks `soon` and `drained` may then wait for later turns.
- * Handshakes of TLS and clients that read much are in the background. */
-void channels_pace(struct channels *channels);
+ * Handshakes of TLS and clients that read much are in the background.
+ *
+ * shed(arg), if given, is asked before each read. If it returns a sentence, the channel is closed with -ENOMEM. */
+void channels_pace(struct channels *channels, const char *(*shed)(void *arg));
 /* Whether a paced channel has input that waits for its turn, and for how long its input has waited in all. A timeout
  * must not hold that time against the client. */
 bool channel_is_waiting(const struct channel *channel);
@@ -131,7 +133,8 @@ size_t channel_memory(const struct channel *channel, size_t more);
 uint64_t channel_sent(const struct channel *channel);
 /* Makes it busy much sooner, while memory is short; or ends that. */
 void channel_throttle(struct channel *channel, bool throttled);
-/* Whether so much waits, or was written in this turn, that no more ought to be written: when that has changed, drained is called. */
+/* Whether so much waits, or was written in this turn, that no more ought to be written: when that has changed, drained is called.
+ * A channel that has failed drops what is written, and is busy for good. So a loop that writes until then always ends. */
 bool channel_busy(struct channel *channel);
 /* Lets the kernel keep enough unsent bytes to feed the link at its present speed while the loop does other work. Call it
  * before a large write; it costs two system calls. */

@@ -6,8 +6,9 @@
 
 #define CHANNEL_OF(task, field) ((struct channel *)(void *)((char *)(task)-offsetof(struct channel, field)))
 
-void channels_pace(struct channels *channels)
+void channels_pace(struct channels *channels, const char *(*shed)(void *arg))
 {
+	channels->shed = shed;
 	channels->paced = turn_is_open();
 }
 
@@ -41,6 +42,12 @@ static void take_input(struct turn_task *input)
 	end_wait(channel);
 	(void)channel_watch(channel); /* UV_EALREADY, unless it has waited for more than a turn */
 	for (bool more = true; more && channel->reads;) {
+		const struct channels *const all = channel->channels;
+		const char *const sentence = all->shed != NULL ? all->shed(channel->arg) : NULL;
+		if (sentence != NULL) {
+			channel_fail(channel, -ENOMEM, sentence);
+			break;
+		}
 		const uv_buf_t buffer = channel_input(channel);
 		const ssize_t size = recv(channel_socket(channel), buffer.base, buffer.len, MSG_DONTWAIT);
 		if (size >= 0 || (errno != EAGAIN && errno != EINTR))

@@ -209,6 +209,8 @@ size_t channel_busy_size(const struct channel *channel)
 /* Bytes sent since the last flush count too; otherwise a fast reader could keep the loop writing for ever. */
 bool channel_busy(struct channel *channel)
 {
+	if (channel->state >= STATE_FAILED)
+		return true;
 	if (!channel->busy && channel_backlog(channel) + channel->early_size >= channel_busy_size(channel))
 		channel_tell_drained(channel);
 	return channel->busy;

@@ -48,6 +48,7 @@
 #define ACCEPTOR_STRANGER_MS 10000U /* for a handshake and a login, without the time that they wait for their turn */
 #define ACCEPTOR_SILENT_MS 1000U    /* the same, after which a full listener may displace the stranger */
 #define ACCEPTOR_BACKLOG 4096       /* connections that the kernel keeps until they are accepted */
+#define ACCEPTOR_SPARED 8U          /* a user with no more connections loses none when memory runs out */
 #define ACCEPTOR_WAIT 1             /* a result of acceptor_claim */
 /* The connections that may use spare descriptors: in the reserve, of the owner, and before their first request. */
 #define ACCEPTOR_SPARE_RESERVE 12U

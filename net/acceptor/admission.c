@@ -1,11 +1,19 @@
 #include "net/acceptor/admission.h"
 
+#include "base/pool/ceiling.h"
+
 #include <errno.h>
 #include <sys/param.h>
 #include <sys/resource.h>
 #include <uv.h>
 
 #define FILES_PER_OVERFLOW 16U /* the overflow of a listener takes at most one in this many open files */
+#define OVERFLOW_PARTS 32U     /* and this part of the memory */
+/* The bytes of a connection that the ceiling must have room for, and those of its socket in the kernel. */
+#define CONNECTION_SIZE (16U << 10)
+#define TLS_CONNECTION_SIZE (48U << 10)
+#define SOCKET_SIZE (4U << 10)
+#define SHED_SIZE (3U << 20) /* the bytes below the ceiling's margin that a crowd must leave to others */
 
 /* The sockets of all listeners. The limit follows the number of connections that needed no spare descriptor, because
  * the log's files come and go. So only the connections on spare descriptors are above it. */
@@ -20,7 +28,11 @@ void admission_init(struct acceptor *acceptor)
 	struct rlimit files = {.rlim_cur = RLIM_INFINITY};
 	(void)getrlimit(RLIMIT_NOFILE, &files);
 	acceptor->pool.rule = acceptor->protocol->connections;
-	acceptor->overflow_max = (unsigned)MIN(acceptor->protocol->overflow_max,
+	acceptor->pool.rule.bytes = acceptor->options.tls != NULL ? TLS_CONNECTION_SIZE : CONNECTION_SIZE;
+	acceptor->pool.rule.unseen = SOCKET_SIZE;
+	const size_t bytes = acceptor->pool.rule.bytes;
+	const size_t affordable = ceiling_part(acceptor->protocol->overflow_max * bytes, OVERFLOW_PARTS) / bytes + 1;
+	acceptor->overflow_max = (unsigned)MIN(MIN(acceptor->protocol->overflow_max, affordable),
 	                                       files.rlim_cur / FILES_PER_OVERFLOW + 1);
 	TAILQ_INIT(&acceptor->overflow);
 }
@@ -62,7 +74,9 @@ static void count(struct acceptor_client *client, enum acceptor_standing standin
 
 static bool is_below_limit(const struct acceptor_client *client)
 {
-	return !client->spare && client->acceptor->pool.total < client->acceptor->pool.rule.limit;
+	const struct pool *const pool = &client->acceptor->pool;
+	return !client->spare && pool->total < pool->rule.limit &&
+	       pool->rule.bytes <= ceiling_room(pool->total * pool->rule.bytes);
 }
 
 /* The pool that has no room for a connection in the overflow, or NULL. */
@@ -87,6 +101,8 @@ static enum observe_refusal report(const struct acceptor_client *client, const s
 static void turn_away(struct acceptor_client *client, const struct pool *pool)
 {
 	char reason[POOL_REASON_SIZE];
+	if (pool->total < pool->rule.limit) /* then the ceiling is the cause, and the refusal gets its name */
+		(void)pool_has_memory(pool, &client->user, pool->rule.limit);
 	const enum observe_refusal refusal = report(client, pool);
 	acceptor_refuse(client, refusal, pool_reason(&client->user, pool->rule.error, false, reason));
 }
@@ -175,6 +191,16 @@ void admission_start(struct acceptor_client *client, const struct channel *chann
 		struct acceptor_client *const displaced = choose_displaced(acceptor);
 		turn_away(displaced, displaced->spare ? &sockets : &acceptor->pool);
 	}
+}
+
+const char *admission_shed(void *connection)
+{
+	static char reason[POOL_REASON_SIZE];
+	const struct acceptor_client *const client = connection;
+	if (ceiling_left() > SHED_SIZE || pool_held(&client->acceptor->pool, &client->user) <= ACCEPTOR_SPARED)
+		return NULL;
+	observe_refused_connection(client->acceptor->protocol->label, OBSERVE_CROWDED);
+	return pool_reason(&client->user, pool_refuse_memory(&client->user, -EAGAIN), false, reason);
 }
 
 bool admission_identify(struct acceptor_client *client)

@@ -25,4 +25,8 @@ void admission_tick(struct acceptor *acceptor);
 /* acceptor.c: counts a refusal, and has the interface close the connection. */
 void acceptor_refuse(struct acceptor_client *client, enum observe_refusal refusal, const char *reason);
 
+/* For channels_pace. A connection can grow without asking any pool, as by a handshake or an unfinished header. So it is
+ * closed at its next input while the ceiling has next to nothing left, if its user has many. */
+const char *admission_shed(void *connection);
+
 #endif

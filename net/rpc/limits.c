@@ -6,10 +6,10 @@
 void calls_init(struct rpc *rpc)
 {
 	rpc->calls.rule = (struct pool_rule){"grpc_calls", "too many calls in progress (at most 24,576)", -EAGAIN,
-	                                     POOL_SIZES(RPC_CALLS_MAX)};
+	                                     POOL_SIZES(RPC_CALLS_MAX), .bytes = RPC_CALL_SIZE};
 	rpc->input.rule = (struct pool_rule){"grpc_input",
 	                                     "too much request data is waiting to be processed (at most 128 MiB)",
-	                                     -EAGAIN, POOL_SIZES(RPC_INPUT_SIZE_MAX)};
+	                                     -EAGAIN, POOL_SIZES(RPC_INPUT_SIZE_MAX), .bytes = 1, .unseen = 1};
 }
 
 /* Finishes the call with the sentence of the pool that has just refused it. */
@@ -49,11 +49,13 @@ bool call_count_input(struct call *call)
 	const size_t before = call->input_charge.size, after = RPC_CALL_SIZE + (call->done ? call->saved_size : size);
 	call->connection->input_size += size - call->input_size;
 	call->input_size = size;
-	if (before == 0 || after == before)
+	if (before == 0)
 		return true;
 	if (after > before && !pool_allows(pool, &call->user, after - before))
 		return false;
-	pool_force(pool, &call->user, &call->input_charge, after);
+	if (after != before)
+		pool_force(pool, &call->user, &call->input_charge, after);
+	pool_fill(&call->input_charge, after - (call->done ? 0 : call->input.capacity - call->input.end));
 	return true;
 }
 

@@ -3,6 +3,7 @@
 #include "net/rpc/methods/methods.h"
 
 #include "base/buffer/buffer.h"
+#include "base/pool/ceiling.h"
 #include "net/rpc/methods/changes.h"
 #include "proto/clog.pb-c.h"
 #include "service/mounts.h"
@@ -157,6 +158,10 @@ static void put_state(const struct service_state *state, const struct service_lo
 	told->compresses = state->compresses;
 	told->chains = true;
 	told->id_window_ms = state->id_window_ms;
+	told->id_count = state->id_count;
+	told->id_max = state->id_max;
+	told->memory_size = ceiling_used();
+	told->memory_limit = ceiling_limit();
 	told->self = state->self;
 	told->leader = state->leader;
 	told->retain_bytes = log->retain_bytes;

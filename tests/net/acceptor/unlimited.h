@@ -9,7 +9,7 @@ void channels_lend(struct channels *channels)
 {
 }
 
-void channels_pace(struct channels *channels)
+void channels_pace(struct channels *channels, const char *(*shed)(void *arg))
 {
 }
 
