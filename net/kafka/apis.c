@@ -57,6 +57,15 @@ SCHEMA(range, RANGE);
 	F(m, INT32, throttle_ms, 1)
 SCHEMA(versions, VERSIONS);
 
+/* With group.protocol=consumer, librdkafka waits in silence for a broker that lists ConsumerGroupHeartbeat. So it is
+ * told of that request, which is then refused. Other clients are not, since some would try it by themselves, or infer a
+ * newer Kafka. The request has the client's id, and the name and version of its software. */
+static bool is_librdkafka(const struct request *request)
+{
+	return request->version >= 3 &&
+	       (request_mentions(request, "rdkafka") || request_mentions(request, "confluent-kafka"));
+}
+
 static void start(struct request *request)
 {
 	struct versions *answer = request->answer;
@@ -65,10 +74,13 @@ static void start(struct request *request)
 		request->version = 0;
 		answer->error = KAFKA_UNSUPPORTED_VERSION;
 	}
-	if (REQUEST_ARRAY(request, answer->ranges, sizeof apis / sizeof apis[0] - 1))
-		for (uint32_t i = 0; i < answer->ranges.count; i++)
-			answer->ranges.items[i] = (struct range){apis[i]->key, apis[i]->oldest,
-			                                         (int16_t)(apis[i]->newest - apis[i]->unlisted)};
+	const uint32_t count = sizeof apis / sizeof apis[0] - 1;
+	if (REQUEST_ARRAY(request, answer->ranges, count + is_librdkafka(request)))
+		for (uint32_t i = 0; i < answer->ranges.count; i++) {
+			const struct api *const api = i < count ? apis[i] : apis_find(LACKING_GROUP_HEARTBEAT);
+			answer->ranges.items[i] = (struct range){api->key, api->oldest,
+			                                         (int16_t)(api->newest - api->unlisted)};
+		}
 	request_respond(request);
 }
 

@@ -299,11 +299,29 @@ static void advance(void *arg)
 	service_share_decline(&connection->requests);
 }
 
+static void drain(struct turn_task *task)
+{
+	advance((char *)task - offsetof(struct connection, draining));
+}
+
 void conn_soon(struct connection *connection)
 {
 	const bool waits = connection->last != NULL && connection->last->stage == REQUEST_WAITING;
-	if (connection->channel != NULL && (waits || is_blocked(connection)))
+	if (!waits && !is_blocked(connection))
+		return;
+	connection->draining.run = drain;
+	if (connection->channel != NULL)
 		channel_soon(connection->channel);
+	else
+		turn_queue(&connection->draining, TURN_REQUEST);
+}
+
+/* Whether a connection that has lost its client still has a whole request that has not started. */
+static bool has_more(const struct connection *connection)
+{
+	return is_blocked(connection) &&
+	       (connection->incoming != NULL ||
+	        schema_load(connection->prefix, sizeof connection->prefix) <= (int64_t)connection->unread.size);
 }
 
 /* ---- Channel callbacks ---- */
@@ -395,6 +413,7 @@ const struct acceptor_protocol conn_protocol = {
 static void destroy(struct connection *connection)
 {
 	CHAIN_LEAVE(connection, next, place);
+	turn_cancel(&connection->draining);
 	if (connection->incoming != NULL)
 		request_destroy(connection->incoming);
 	service_share_finish(&connection->requests);
@@ -426,16 +445,14 @@ void conn_tick_all(struct kafka *kafka)
 	service_budget_look(kafka->service, SERVICE_ANSWERS, listener_now(kafka));
 	for (struct connection *connection = kafka->connections, *next; connection != NULL; connection = next) {
 		next = connection->next;
-		if (connection->channel == NULL && (connection->first != NULL || is_blocked(connection)))
-			advance(connection);
-		else if (is_blocked(connection) || request_is_due(connection))
+		if (connection->channel == NULL || is_blocked(connection) || request_is_due(connection))
 			conn_soon(connection);
 		if (connection->channel != NULL)
 			check_times(connection, listener_now(kafka));
 		gather_look_ahead(connection);
 		assert_at_rest(connection);
 		if (connection->channel == NULL && connection->first == NULL && connection->ahead == NULL &&
-		    (!is_blocked(connection) || listener_stopping(kafka)))
+		    (!has_more(connection) || listener_stopping(kafka)))
 			destroy(connection);
 	}
 }

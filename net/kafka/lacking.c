@@ -17,6 +17,7 @@ struct item {
 	int64_t zero;
 	int32_t index;
 	int16_t error;
+	int8_t absent; /* -1, which stands for a structure that is null */
 };
 
 struct lacked {
@@ -91,6 +92,10 @@ static const struct lacked all[] = {
                 LIST(ERROR, NAME, FIELD(STRING, none, 0), ZERO(INT32), ZERO(INT64), ZERO(INT64), ZERO(INT16), EMPTY))),
          TRANSACTIONS},
 	{ROW("ListTransactions", 66, 2, 0, NULL, OF(THROTTLE, ERROR, EMPTY, EMPTY)), TRANSACTIONS},
+	{ROW("ConsumerGroupHeartbeat", LACKING_GROUP_HEARTBEAT, 1, 0, NULL,
+             OF(THROTTLE, ERROR, MESSAGE, FIELD(STRING, none, 0, .nullable = true), ZERO(INT32), ZERO(INT32),
+                FIELD(INT8, absent, 0))),
+         KAFKA_UNSUPPORTED_VERSION, "set group.protocol=classic in the consumer"},
 };
 
 const struct api *lacking_at(size_t index)
@@ -102,6 +107,7 @@ const struct api *lacking_at(size_t index)
 static void fill(struct item *item, int16_t code, const char *message)
 {
 	item->error = code;
+	item->absent = -1;
 	item->message = message;
 	for (uint32_t i = 0; i < item->list.count; i++)
 		fill(&item->list.items[i], code, message);

@@ -77,7 +77,7 @@ static void on_tick(uv_timer_t *timer)
 	/* The certificate may have been renewed. */
 	if (!listener_stopping(kafka) && listener_now(kafka) - kafka->advertised_ms >= COORDINATOR_IDLE_MS)
 		advertise_check(kafka);
-	produce_resume(kafka);
+	produce_follow_leader(kafka);
 	const bool has_groups = coordinator_tick(kafka);
 	conn_tick_all(kafka);
 	if (kafka->connections != NULL)

@@ -8,7 +8,7 @@ kafka_lib = static_library('kafka',
   'groups/group_admin.c', 'groups/group_code.c', 'groups/group_name.c', 'groups/group_table.c', 'groups/membership.c',
   'groups/offsets.c', 'groups/offsets_fetch.c',
   'records/batch.c', 'records/codec.c', 'records/fetch.c', 'records/gather.c', 'records/list_offsets.c',
-  'records/produce.c', 'records/producer.c', 'records/rewind.c',
+  'records/large.c', 'records/produce.c', 'records/producer.c', 'records/rewind.c',
   include_directories: root, implicit_include_directories: false,
   dependencies: [error_dep, service_dep, gate_dep, acceptor_dep, auth_dep, observe_dep, trace_dep, tls_dep, channel_dep, kafka_codec_deps,
     isal_dep, dependency('libuv')])

@@ -24,6 +24,7 @@
 #include "net/kafka/codes.h"
 #include "net/kafka/kafka.h"
 #include "net/kafka/records/batch.h"
+#include "net/kafka/records/large.h"
 #include "net/kafka/records/rewind.h"
 #include "net/kafka/schema.h"
 #include "service/gate/gate.h"
@@ -45,8 +46,6 @@
 #define KAFKA_FETCH_SIZE_MAX (2u << 20)    /* the most bytes of records in a Fetch answer */
 #define KAFKA_FETCH_WAIT_MAX_MS 300000u    /* the longest that a Fetch waits for records */
 #define KAFKA_FETCH_ROOM_MS 10000u         /* a Fetch waits this long for memory, then returns no records */
-#define KAFKA_DECOMPRESS_TICK_SIZE                                                                                     \
-	(16u << 20) /* bytes to decompress per tick; further batches wait, so Raft is not starved */
 #define KAFKA_MEMORY_SIZE_MAX (64u << 20) /* the most memory for one decoded request and its answer */
 #define KAFKA_START_MS 5000u              /* after a start, requests wait up to this long for a known leader */
 #define KAFKA_TURN_NS 5000000u            /* a request yields to others after this much work */
@@ -71,8 +70,11 @@ struct kafka {
 	struct topic_hiding *hidden;     /* the topics that topic_hide has hidden */
 	/* produce.c */
 	struct batch_unpacker unpacker;
+	struct large large;
+	struct turn_task resuming;        /* goes on with the stalled requests */
 	struct service_patience patience; /* the timeout for idempotent producers' appends */
-	STAILQ_HEAD(, request) stalled;   /* Produce requests waiting for queue space or the next tick */
+	STAILQ_HEAD(, request) stalled;   /* Produce requests waiting for queue space or the loop's time */
+	bool is_full;                     /* the service's queue has refused the last append */
 	bool awaits_room;                 /* a callback of service_ready is pending */
 	struct rewind_table rewinds;
 	/* producer.c */
@@ -123,6 +125,7 @@ struct connection {
 	struct request *incoming;
 	struct buffer unread; /* grows only as needed, because its capacity counts against a limit */
 	bool paused;
+	struct turn_task draining;    /* starts the requests that have arrived, once the client is gone */
 	struct request *first, *last; /* the requests in progress, oldest first */
 	size_t request_count, request_size;
 	struct service_share requests, answers; /* its shares of the service's memory budgets */
@@ -250,6 +253,8 @@ void *request_allocate(struct request *request, size_t size);
 	 ((array).items = request_allocate(request, (array).count * sizeof *(array).items)) != NULL)
 /* Copies a string into the request's memory. Returns NULL if the string is NULL or request_allocate fails. */
 const char *request_copy(struct request *request, const char *string);
+/* Whether the request's bytes contain the text. */
+bool request_mentions(const struct request *request, const char *text);
 /* Sends request->answer and frees the request. The answer may point to temporary memory, unless request_proceed was
  * called on this connection for a request that is still in progress. This never starts or resumes another request
  * synchronously. */
@@ -293,6 +298,7 @@ int32_t apis_operations(const struct request *request, bool asked, enum apis_res
 
 /* Enumerates the unsupported requests, which are refused and not advertised. Returns NULL past the last one. */
 const struct api *lacking_at(size_t index);
+#define LACKING_GROUP_HEARTBEAT 68 /* the API key of the one that ApiVersions lists for librdkafka */
 
 /* ---- topic.c ---- */
 

@@ -97,6 +97,11 @@ const char *request_copy(struct request *request, const char *string)
 	return copy != NULL ? memcpy(copy, string, strlen(string) + 1) : NULL;
 }
 
+bool request_mentions(const struct request *request, const char *text)
+{
+	return memmem(request->bytes, request->size, text, strlen(text)) != NULL;
+}
+
 /* ---- Starting ---- */
 
 bool request_may_start(const struct request *request)

@@ -164,6 +164,20 @@ int channel_peer_uid(int socket, uid_t *uid)
 	return 0;
 }
 
+int uv_queue_work(uv_loop_t *loop, uv_work_t *req, uv_work_cb work_cb, uv_after_work_cb after_work_cb)
+{
+	work_cb(req);
+	after_work_cb(req, 0);
+	return 0;
+}
+
+static uv_loop_t task_loop; /* a loop of their own, since running the listener's would set its time */
+
+static uint64_t stand_still(void)
+{
+	return 1;
+}
+
 /* Lets the member and the listener work, and time pass. */
 static void turn(struct member *member, struct kafka *kafka, uint64_t ms)
 {
@@ -175,6 +189,7 @@ static void turn(struct member *member, struct kafka *kafka, uint64_t ms)
 		client.soon = false;
 		client.ops->soon(client.arg);
 	}
+	uv_run(&task_loop, UV_RUN_NOWAIT);
 }
 
 static void send_request(const uint8_t *data, size_t size)
@@ -200,6 +215,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	bool stopped = false;
 	if (size == 0 || (loop.time == 0 && uv_loop_init(&loop) != 0))
 		return 0;
+	if (!turn_is_open() && uv_loop_init(&task_loop) == 0) {
+		turn_open(&task_loop);
+		turn_use_clock(stand_still);
+	}
 	member_hush();
 	member_found(&member);
 	const struct kafka_options options = {

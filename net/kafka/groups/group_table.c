@@ -20,7 +20,7 @@ void group_table_init(struct group_table *table)
 	                                         POOL_SIZES(GROUP_ALL_MEMBERS_MAX)};
 	table->data.rule = (struct pool_rule){
 		"kafka_group_data", "the subscriptions and assignments of all groups are too large (at most 64 MiB)",
-		-EUSERS, POOL_SIZES(GROUP_ALL_DATA_SIZE)};
+		-EUSERS, POOL_SIZES(GROUP_ALL_DATA_SIZE), .bytes = 1};
 }
 
 /* ---- Finding ---- */

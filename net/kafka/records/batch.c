@@ -150,11 +150,14 @@ static int16_t check_head(struct batch_unpacker *unpacker, const unsigned char *
 
 static int decompress(struct batch_unpacker *unpacker, unsigned codec, struct service_bytes *records)
 {
-	size_t size = SERVICE_BATCH_SIZE_MAX;
+	size_t size = unpacker->size_max != 0 ? unpacker->size_max : SERVICE_BATCH_SIZE_MAX;
+	if (records->size > size && size < SERVICE_BATCH_SIZE_MAX)
+		return -EMSGSIZE;
+	if (codec == CODEC_NONE)
+		return 0;
 	if (unpacker->plain == NULL)
 		unpacker->plain = malloc(size);
 	const int rc = unpacker->plain == NULL ? -ENOMEM : codec_decompress(codec, *records, unpacker->plain, &size);
-	unpacker->work += rc == 0 ? size : SERVICE_BATCH_SIZE_MAX;
 	*records = (struct service_bytes){unpacker->plain, (uint32_t)size};
 	return rc;
 }
@@ -182,12 +185,14 @@ int16_t batch_unpack(struct batch_unpacker *unpacker, struct service_bytes batch
 	service_builder_clear(&unpacker->records);
 	unpacker->producer = (struct service_producer){0};
 	unpacker->fault_count = 0;
+	unpacker->is_over = false;
 	int16_t code = check_head(unpacker, head, batch.size);
 	if (code != KAFKA_OK)
 		return code;
 	struct service_bytes records = {head + BATCH_HEAD_SIZE, batch.size - BATCH_HEAD_SIZE};
 	const unsigned codec = head[AT_FLAGS + 1] & CODEC_MASK;
-	const int rc = codec == CODEC_NONE ? 0 : decompress(unpacker, codec, &records);
+	const int rc = decompress(unpacker, codec, &records);
+	unpacker->is_over = rc == -EMSGSIZE && unpacker->size_max != 0 && unpacker->size_max < SERVICE_BATCH_SIZE_MAX;
 	if (rc != 0)
 		return refuse_for(unpacker, rc);
 	const int64_t count = schema_load(head + AT_COUNT, 4);

@@ -21,8 +21,9 @@ struct batch_unpacker {
 	struct batch_fault faults[BATCH_FAULTS_MAX]; /* its invalid records; the first determines the error code */
 	uint32_t fault_count;
 	bool needs_keys; /* refuse records without a key; the owner sets it for each batch */
-	size_t work;     /* bytes decompressed since the owner last reset this */
-	void *plain;     /* the decompression buffer of SERVICE_BATCH_SIZE_MAX bytes, or NULL */
+	size_t size_max; /* if not 0, a lower limit on the bytes of the records, decompressed; it may only fall */
+	bool is_over;    /* the last batch was refused only because of that */
+	void *plain;     /* the decompression buffer, or NULL */
 };
 /* Unpacks a partition's data from a Produce request, which must be exactly one batch. A value that does not end in a
  * newline gets the flag `newline`. Returns Kafka's error code. */

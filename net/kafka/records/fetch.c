@@ -266,7 +266,7 @@ static void start(struct request *request)
 	struct answer *answer = request->answer;
 	struct fetch *fetch = request->state;
 	size_t count = 0;
-	if (asked->session_epoch > 0) {
+	if (asked->session_epoch > 0 || request->connection->channel == NULL) { /* nobody would get the records */
 		answer->error = KAFKA_FETCH_SESSION_ID_NOT_FOUND;
 		request_respond(request);
 		return;

@@ -68,6 +68,7 @@ struct produce {
 	struct part *parts;
 	uint32_t count, begun, pending; /* parts in all, parts handled so far, and parts that await a callback */
 	bool confirmed;                 /* the leader was asked about a partition that is unknown here */
+	struct large_batch large;       /* of the part `begun`; bytes.data is NULL unless that is large */
 };
 
 /* ---- Answers ---- */
@@ -198,33 +199,56 @@ static struct trace_scope begin_span(const struct service_batch *batch)
 }
 
 /* The client fails the records that the answer lists, and may resend the others. */
-static void refuse_batch(struct request *request, const struct part *part)
+static void refuse_batch(struct request *request, const struct part *part, const struct batch_unpacker *unpacker)
 {
-	const struct batch_unpacker *unpacker = &request->kafka->unpacker;
 	struct partition *answer = part->answer;
-	observe_refused_appends(answer->error == KAFKA_MESSAGE_TOO_LARGE ? -EMSGSIZE : -EBADMSG, 1);
+	const int status = answer->error == KAFKA_MESSAGE_TOO_LARGE ? -EMSGSIZE : -EBADMSG;
+	observe_refused_appends(unpacker->is_over ? -ENOMEM : status, 1);
 	conn_tell(request->connection, part->topic->name, unpacker->flaw);
-	answer->message = unpacker->flaw;
+	answer->message = request_copy(request, unpacker->flaw);
 	if (REQUEST_ARRAY(request, answer->faults, unpacker->fault_count))
 		for (uint32_t i = 0; i < unpacker->fault_count; i++)
 			answer->faults.items[i] = (struct fault){unpacker->faults[i].index, unpacker->faults[i].flaw};
 }
 
-/* Appends a part, or sets its error. -EAGAIN: it must wait for queue space or the next tick. -ENOENT: this member does
- * not know its log. */
+static void append_in_turn(void *arg);
+
+/* Unpacks the batch of the next part, and returns its unpacker. NULL: it is large, and append_in_turn comes later. */
+static struct batch_unpacker *unpack(struct request *request, struct part *part, bool needs_keys)
+{
+	struct kafka *kafka = request->kafka;
+	struct large_batch *large = &((struct produce *)request->state)->large;
+	if (large->bytes.data != NULL) {
+		part->answer->error = large->code;
+		return &kafka->large.unpacker;
+	}
+	kafka->unpacker.needs_keys = needs_keys;
+	kafka->unpacker.size_max = LARGE_SIZE;
+	const int16_t code = batch_unpack(&kafka->unpacker, part->batch);
+	if (!kafka->unpacker.is_over) {
+		part->answer->error = code;
+		return &kafka->unpacker;
+	}
+	*large = (struct large_batch){part->batch, needs_keys, gate_user(&request->connection->caller), append_in_turn,
+	                              request};
+	kafka->large.loop = kafka->loop;
+	large_unpack(&kafka->large, large);
+	return NULL;
+}
+
+/* Appends a part, or sets its error. -EAGAIN: it must wait for queue space. -ENOENT: this member does not know its log.
+ * -EINPROGRESS: it is being unpacked. */
 static int append_part(struct request *request, struct part *part)
 {
 	struct kafka *kafka = request->kafka;
-	struct batch_unpacker *unpacker = &kafka->unpacker;
 	struct service_log log;
 	if (topic_find(kafka, part->topic->name, part->answer->index, &log) != 0)
 		return -ENOENT;
-	if (unpacker->work >= KAFKA_DECOMPRESS_TICK_SIZE)
-		return -EAGAIN;
-	unpacker->needs_keys = log.compact;
-	part->answer->error = batch_unpack(unpacker, part->batch);
+	struct batch_unpacker *unpacker = unpack(request, part, log.compact);
+	if (unpacker == NULL)
+		return -EINPROGRESS;
 	if (part->answer->error != KAFKA_OK) {
-		refuse_batch(request, part);
+		refuse_batch(request, part, unpacker);
 		return 0;
 	}
 	if (log.append_time && part->stat == NULL)
@@ -260,11 +284,17 @@ static void on_confirmed(struct request *request);
 static bool append_parts(struct request *request)
 {
 	struct produce *produce = request->state;
-	for (; produce->begun < produce->count; produce->begun++) {
+	for (const uint32_t first = produce->begun; produce->begun < produce->count; produce->begun++) {
 		struct part *part = &produce->parts[produce->begun];
-		const int rc = part->answer->error == KAFKA_OK ? append_part(request, part) : 0;
-		if (rc == -EAGAIN)
+		if (produce->begun > first && !turn_has_time())
 			return false;
+		const int rc = part->answer->error == KAFKA_OK ? append_part(request, part) : 0;
+		request->kafka->is_full = rc == -EAGAIN;
+		if (rc == -EAGAIN || rc == -EINPROGRESS)
+			return rc == -EINPROGRESS;
+		if (produce->large.bytes.data != NULL)
+			large_end(&request->kafka->large);
+		produce->large.bytes.data = NULL;
 		if (rc == -ENOENT && !produce->confirmed) {
 			request_confirm(request, on_confirmed);
 			return true;
@@ -280,17 +310,26 @@ static bool append_parts(struct request *request)
 	return true;
 }
 
-/* ---- Waiting for queue space or the next tick: users take turns ---- */
+/* ---- Waiting for queue space or the loop's time: users take turns ---- */
 
 static void on_room(void *arg);
+static void resume_stalled(struct turn_task *task);
+
+static void resume_soon(struct kafka *kafka)
+{
+	kafka->resuming.run = resume_stalled;
+	if (!STAILQ_EMPTY(&kafka->stalled) && !kafka->awaits_room)
+		turn_queue(&kafka->resuming, TURN_REQUEST);
+}
 
 static void ask_for_room(struct kafka *kafka)
 {
 	assert(!STAILQ_EMPTY(&kafka->stalled));
-	if (kafka->awaits_room || kafka->unpacker.work >= KAFKA_DECOMPRESS_TICK_SIZE)
-		return;
-	kafka->awaits_room = true;
-	service_ready(kafka->service, on_room, kafka);
+	if (kafka->is_full && !kafka->awaits_room) {
+		kafka->awaits_room = true;
+		service_ready(kafka->service, on_room, kafka);
+	}
+	resume_soon(kafka);
 }
 
 /* Queues a request in the round after that of its user's last one. A connection has at most one in the queue. */
@@ -310,9 +349,10 @@ static void stall(struct request *request)
 		STAILQ_INSERT_HEAD(&kafka->stalled, request, stalled);
 }
 
-static void resume_stalled(struct kafka *kafka)
+static void resume_stalled(struct turn_task *task)
 {
-	while (!STAILQ_EMPTY(&kafka->stalled)) {
+	struct kafka *kafka = (struct kafka *)((char *)task - offsetof(struct kafka, resuming));
+	while (!STAILQ_EMPTY(&kafka->stalled) && turn_has_time()) {
 		struct request *const request = STAILQ_FIRST(&kafka->stalled);
 		STAILQ_REMOVE_HEAD(&kafka->stalled, stalled); /* append_parts may free it */
 		const struct produce *const produce = request->state;
@@ -326,17 +366,19 @@ static void resume_stalled(struct kafka *kafka)
 		ask_for_room(kafka);
 		return;
 	}
+	resume_soon(kafka);
 }
 
 static void on_room(void *arg)
 {
 	struct kafka *kafka = arg;
-	kafka->awaits_room = false;
-	resume_stalled(kafka);
+	kafka->awaits_room = kafka->is_full = false;
+	resume_soon(kafka);
 }
 
-static void append_in_turn(struct request *request)
+static void append_in_turn(void *arg)
 {
+	struct request *request = arg;
 	struct kafka *kafka = request->kafka;
 	if (STAILQ_EMPTY(&kafka->stalled) && append_parts(request))
 		return;
@@ -350,18 +392,16 @@ static void on_confirmed(struct request *request)
 	append_in_turn(request);
 }
 
-void produce_resume(struct kafka *kafka)
+void produce_follow_leader(struct kafka *kafka)
 {
 	kafka->patience.timeout_ms = listener_leads(kafka) ? 0 : DEPOSED_WAIT_MS;
-	kafka->unpacker.work = 0;
-	if (!kafka->awaits_room)
-		resume_stalled(kafka);
 }
 
 void produce_finish(struct kafka *kafka)
 {
 	service_unready(kafka->service, on_room, kafka);
-	kafka->awaits_room = false;
+	kafka->awaits_room = kafka->is_full = false;
+	turn_cancel(&kafka->resuming);
 	batch_unpacker_finish(&kafka->unpacker);
 	rewind_finish(&kafka->rewinds);
 }

@@ -4,7 +4,7 @@
  *   producer.c       InitProducerId
  *   fetch.c          Fetch; gather.c packs its records
  *   list_offsets.c   ListOffsets
- *   batch.c          Kafka's record batches; codec.c has their compression
+ *   batch.c          Kafka's record batches; codec.c has their compression, and large.c unpacks on a thread
  *
  * May use: groups/coordinator.h and groups/coordinator_rejoin.c, for what "latest" means to a member of a group. */
 #ifndef CLOG_NET_KAFKA_RECORDS_RECORDS_H
@@ -20,7 +20,7 @@ extern const struct api produce_api, producer_api, fetch_api, list_offsets_api;
  * sequence. Clients treat a gap as lost data, so for this long those batches get the same error instead. */
 #define PRODUCE_GAP_MS 5000u
 
-void produce_resume(struct kafka *kafka);
+void produce_follow_leader(struct kafka *kafka);
 void produce_finish(struct kafka *kafka);
 
 /* ---- producer.c ---- */

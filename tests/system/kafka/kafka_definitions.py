@@ -47,6 +47,8 @@ def compare(schema, theirs, version, definition):
         return
     for own, other in zip(ours, theirs):
         is_array = other["type"].startswith("[]")
+        if not is_array and "fields" in other and "nullableVersions" in other and own["name"] == "absent":
+            other = other | {"type": "int8", "nullableVersions": "none"}  # a structure that is always null
         kind = "array" if is_array else SAME_ON_THE_WIRE.get(other["type"], other["type"])
         # clogd must take every null that a client may send, and must send none that a client cannot take.
         nulls = own["nullable"] - within(version, other.get("nullableVersions", "none"))

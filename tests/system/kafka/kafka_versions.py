@@ -98,6 +98,21 @@ class Versions(MemberTest):
         self.assertEqual([(one.name, one.error) for one in answer.list], [("ann", UNSUPPORTED_VERSION)])
         self.assertEqual(raw.topic("t")[0], 0)
 
+    def test_only_librdkafka_is_offered_the_new_group_protocol_and_then_refused(self):
+        def keys(name, version):
+            raw.socket.sendall(raw.frame(18, 3, bytes([0, len(name) + 1, *name, len(version) + 1, *version, 0])))
+            answer = raw.receive(raw.number)
+            return {struct.unpack_from(">h", answer, 3 + 7 * row)[0] for row in range(answer[2] - 1)}
+        raw = self.start()
+        usual = {one.key for one in ask(raw, "ApiVersions").ranges}
+        self.assertEqual([keys(name, b"3.0") for name in (b"kgo", b"sarama", b"apache-kafka-java")], [usual] * 3)
+        self.assertEqual([keys(b"librdkafka", b"2.14"), keys(b"confluent-kafka-go", b"2.14"),
+                          keys(b"kcat", b"1.7.1-librdkafka-2.0.2")], [usual | {68}] * 3)
+        answer = ask(raw, "ConsumerGroupHeartbeat", 1)
+        self.assertEqual((answer.error, answer.absent), (UNSUPPORTED_VERSION, -1))
+        self.assertIn("group.protocol=classic", answer.message)
+        self.assert_told(self.member, "group.protocol=classic")
+
     def test_a_malformed_request_is_named_with_its_field(self):
         raw = self.start()
         raw.socket.sendall(raw.frame(12, 4, b"\0\2g\0\0\0\1\xff"))
