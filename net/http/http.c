@@ -101,7 +101,7 @@ int http_open(struct http **made, struct uv_loop_s *loop, struct service *servic
 	http->names = options->names;
 	http->bodies.rule = (struct pool_rule){"http_bodies",
 	                                       "too many request bodies are in progress (at most 64 MiB)", -EAGAIN,
-	                                       POOL_SIZES(HTTP_BODIES_SIZE_MAX)};
+	                                       POOL_SIZES(HTTP_BODIES_SIZE_MAX), .bytes = 2, .unseen = 1};
 	snprintf(http->listen, sizeof http->listen, "%s", options->acceptor.listen);
 	uv_timer_init(loop, &http->sweep);
 	http->sweep.data = http;

@@ -23,6 +23,14 @@ static bool is_type_of_lines(const struct http_request *request)
 	        http_request_is_type(request, "application/x-www-form-urlencoded"));
 }
 
+/* A job's reason may be as long as its worker's error, and is shortened later. */
+static size_t short_size_max(const struct http_route *route)
+{
+	const bool has_reason = route->step == HTTP_STEP_RETRY || route->step == HTTP_STEP_FAIL ||
+	                        route->step == HTTP_STEP_RELEASE;
+	return has_reason ? HTTP_BODY_SIZE_MAX : HTTP_ASK_SIZE_MAX;
+}
+
 size_t http_body_size_max(const struct http_request *request)
 {
 	const bool json = http_request_is_type(request, "application/json"), untyped = request->content_type[0] == '\0';
@@ -32,7 +40,7 @@ size_t http_body_size_max(const struct http_request *request)
 	case HTTP_BODY_OPTIONAL:
 		if (request->whole && !request->browser) /* many clients give an empty body a type */
 			return HTTP_ASK_SIZE_MAX;
-		return request->method != HTTP_POST || json || untyped ? HTTP_ASK_SIZE_MAX : 0;
+		return request->method != HTTP_POST || json || untyped ? short_size_max(request->target.route) : 0;
 	case HTTP_BODY_JSON:
 		return json ? HTTP_ASK_SIZE_MAX : 0;
 	case HTTP_BODY_ACL:

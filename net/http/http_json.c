@@ -244,6 +244,8 @@ int http_json_word(const char *text, size_t size, struct service_word *word, str
 	int rc = http_json_parse(text, size, &json, err);
 	if (rc != 0)
 		return rc;
+	if (json_is_null(json_object_get(json, "reason")))
+		json_object_del(json, "reason");
 	rc = fails ? json_unpack(json, "{s?s%, s?b !}", "reason", &reason, &reason_size, "final", &final)
 	           : json_unpack(json, "{s?s%, s?o !}", "reason", &reason, &reason_size, "pause_ms", &pause);
 	const json_int_t pause_ms = json_integer_value(pause);

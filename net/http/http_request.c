@@ -268,6 +268,7 @@ bool http_request_take(struct http_request *request, const void *data, size_t si
 	}
 	memcpy(request->body + request->body_size, data, size);
 	request->body_size += size;
+	pool_fill(&request->body_room, request->body_size);
 	request->body[request->body_size] = '\0';
 	return true;
 }

@@ -7,6 +7,7 @@
 #include "base/chain/chain.h"
 #include "base/error/error.h"
 #include "net/http/protocol/protocol.h"
+#include "net/http/readers/http_reason.h"
 #include "net/http/records/records.h"
 #include "service/readers/queue.h"
 
@@ -155,7 +156,7 @@ static int read_word(const struct http_request *request, struct service_word *wo
 		return word->kind != SERVICE_WORD_FAIL;
 	if (step != HTTP_STEP_RETRY && step != HTTP_STEP_FAIL && step != HTTP_STEP_RELEASE)
 		return clog_error_set(err, -EINVAL, "this request must not have a body");
-	const int rc = http_json_word(request->body, request->body_size, word, err);
+	const int rc = http_json_word(request->body, http_reason_repair(request->body, request->body_size), word, err);
 	return rc == 0 ? 1 : rc;
 }
 

@@ -83,6 +83,8 @@ static void appended(struct service_append *append, void *arg)
 		return;
 	if (append->status == 0)
 		tell(request, append);
+	else if (http_id_drop(request, append->status))
+		http_append_run(request);
 	else if (request->id != NULL && service_unknown(append->status))
 		HTTP_ERROR(request, append->status,
 		           .advice = "send the same request again now, to any member; its Idempotency-Key prevents a "
@@ -97,11 +99,12 @@ static void start(struct http_request *request, const struct service_batch *batc
 	struct service_id id;
 	if (request->id != NULL)
 		gate_id(&request->caller, (struct service_bytes){request->id, (uint32_t)strlen(request->id)}, &id);
-	const struct service_target target = {.log = request->log,
-	                                      .expected = request->expected,
-	                                      .id = request->id != NULL ? &id : NULL,
-	                                      .user = request->user};
-	const int rc = service_append_to(request->http->service, &request->append, &target, batch, appended, request);
+	struct service_target target = {.log = request->log, .expected = request->expected, .user = request->user};
+	int rc;
+	do {
+		target.id = request->id != NULL ? &id : NULL;
+		rc = service_append_to(request->http->service, &request->append, &target, batch, appended, request);
+	} while (http_id_drop(request, rc));
 	if (rc == 0) {
 		request->append.span = span;
 		return;
@@ -141,12 +144,16 @@ static void start_many(struct http_request *request, const struct service_batch 
 
 static void decoded(struct http_request *request, const struct http_decoded *body)
 {
+	if (body->has_relative_time)
+		http_id_note_relative_time(request);
 	if (body->status == 0 && body->records == NULL)
 		start_one(request, body->text, (uint32_t)body->size);
 	else if (body->status == 0)
 		start_many(request, body->records, body->sentence);
 	else if (!http_request_answered(request))
 		return;
+	else if (body->status == -EAGAIN)
+		http_answer_refusal(request, REFUSAL_LIMIT_REACHED, body->sentence);
 	else if (body->status == -EMEDIUMTYPE)
 		HTTP_ERROR(request, -EINVAL, .sentence = body->sentence, .status = 415,
 		           .headers = "Accept-Encoding: gzip, identity\r\n");

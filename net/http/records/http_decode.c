@@ -1,11 +1,13 @@
 /* http_decode: turns the body of an append into records.
  *
  * A large or compressed body takes many steps, and its text and records need memory that no pool counts. So such bodies
- * wait in a queue, and only the first is being decoded. Each step is a task of the loop's budget. */
+ * wait in a queue, and only the first is being decoded. Each step is a task of the loop's budget. But nothing can
+ * interrupt the parsing of one value of JSON, which may have megabytes, so JSON is decoded on libuv's pool. */
 #include "net/http/records/records.h"
 
 #include "base/error/advice.h"
 #include "base/error/error.h"
+#include "base/pool/ceiling.h"
 #include "net/http/protocol/http_gzip.h"
 #include "net/http/protocol/protocol.h"
 #include "net/http/records/http_batch.h"
@@ -14,6 +16,11 @@
 #include <errno.h>
 #include <stddef.h>
 #include <stdlib.h>
+#include <sys/param.h>
+
+/* The copies of a text that may come to be in memory: as records and in a frame, and two more in the parser. */
+#define TEXT_COPIES 2U
+#define JSON_COPIES 4U
 
 struct http_decoding {
 	struct http_request *request;
@@ -21,6 +28,7 @@ struct http_decoding {
 	int (*step)(struct http_decoding *decoding); /* the next one; NULL after the last */
 	char *text;
 	size_t size;
+	bool cuts;        /* as in struct http_splitter */
 	bool has_records; /* the text is being decoded into `records` */
 	struct service_builder records;
 	struct clog_error err;
@@ -29,6 +37,9 @@ struct http_decoding {
 	struct http_batch batch;
 	struct http_splitter splitter;
 	struct service_attributes attributes;
+	uv_work_t work;
+	int status;      /* of the steps on the pool */
+	size_t expected; /* bytes that the ceiling counts for them */
 	TAILQ_ENTRY(http_decoding) link;
 };
 
@@ -50,12 +61,9 @@ static int begin_lines(struct http_decoding *decoding)
 	    (service_attributes_decode(attributes, encoded) != 0 || attributes->null || attributes->newline))
 		return clog_error_set(&decoding->err, -EINVAL,
 		                      "the Clog-Null and Clog-Newline headers cannot be used with /lines");
-	/* In a compacted log the last piece of a line would pass for the key's value. */
-	struct service_log log;
-	const bool cuts = request->http->split_long_lines &&
-	                  !(service_log(request->http->service, request->log, &log) == 0 && log.compact);
 	const bool json = http_request_is_type(request, "application/json");
-	decoding->splitter = (struct http_splitter){json ? HTTP_LINES_JSON : HTTP_LINES_TEXT, cuts, attributes};
+	decoding->splitter = (struct http_splitter){json ? HTTP_LINES_JSON : HTTP_LINES_TEXT, decoding->cuts,
+	                                            attributes};
 	const int rc = http_lines_start(&decoding->splitter, decoding->text, decoding->size, &decoding->err);
 	return rc != 0 ? rc : step_lines(decoding);
 }
@@ -121,7 +129,7 @@ static void end(struct http_decoding *decoding, int status)
 		status = clog_error_set(&decoding->err, -EINVAL, "the request body contains no records");
 	const struct http_decoded body = {status, decoding->err.text,
 	                                  decoding->has_records ? &decoding->records.batch : NULL, decoding->text,
-	                                  decoding->size};
+	                                  decoding->size, decoding->records.has_relative_time};
 	decoding->cb(decoding->request, &body);
 	service_builder_finish(&decoding->records);
 	http_batch_finish(&decoding->batch);
@@ -145,17 +153,80 @@ static void dequeue(struct http *http)
 	}
 }
 
+/* Call it after each step of the first body. */
+static void go_on(struct http *http, int status)
+{
+	struct http_decoding *const first = TAILQ_FIRST(&http->decodings);
+	if (status != 0 || first->step == NULL) {
+		dequeue(http);
+		end(first, status);
+	}
+	if (!TAILQ_EMPTY(&http->decodings))
+		turn_queue(&http->decoder, TURN_REQUEST);
+}
+
+static int finish_steps(struct http_decoding *decoding)
+{
+	int rc = 0;
+	while (rc == 0 && decoding->step != NULL)
+		rc = decoding->step(decoding);
+	return rc;
+}
+
+static void parse_json(uv_work_t *work)
+{
+	struct http_decoding *const decoding = work->data;
+	decoding->status = finish_steps(decoding);
+}
+
+static void on_parsed(uv_work_t *work, int status)
+{
+	const struct http_decoding *const decoding = work->data;
+	ceiling_note(0, -decoding->expected);
+	go_on(decoding->request->http, decoding->status);
+}
+
+static bool is_json(const struct http_request *request)
+{
+	return request->target.route->body == HTTP_BODY_LINES ? http_request_is_type(request, "application/json")
+	                                                      : !is_one_value(request);
+}
+
+/* Returns 0 if the ceiling has room for what the text becomes, beyond what it has granted for the body. The text grows
+ * while it is decompressed. Only one body is here at a time, and briefly, so it may take half of the reserve. */
+static int ask_ceiling(struct http_decoding *decoding)
+{
+	const struct http_request *const request = decoding->request;
+	const struct pool_user *const user = &request->user;
+	const size_t size = decoding->size * (is_json(request) ? JSON_COPIES : TEXT_COPIES);
+	char reason[POOL_REASON_SIZE];
+	decoding->expected = size - MIN(size, request->body_size * TEXT_COPIES);
+	if (decoding->has_records || decoding->expected <= MAX(ceiling_room(0), ceiling_left() / 2))
+		return 0;
+	return clog_error_as(&decoding->err, REFUSAL_LIMIT_REACHED, "%s",
+	                     pool_reason(user, pool_refuse_memory(user, -EAGAIN), false, reason));
+}
+
 static void advance(struct turn_task *task)
 {
 	struct http *const http = (struct http *)((char *)task - offsetof(struct http, decoder));
 	struct http_decoding *const first = TAILQ_FIRST(&http->decodings);
-	const int rc = http->stopping && first->request->connection == NULL ? -ESHUTDOWN : first->step(first);
-	if (rc != 0 || first->step == NULL) {
-		dequeue(http);
-		end(first, rc);
+	const int rc = http->stopping && first->request->connection == NULL ? -ESHUTDOWN : ask_ceiling(first);
+	if (rc != 0 || first->step != begin_text || !is_json(first->request)) {
+		go_on(http, rc != 0 ? rc : first->step(first));
+		return;
 	}
-	if (!TAILQ_EMPTY(&http->decodings))
-		turn_queue(task, TURN_REQUEST);
+	ceiling_note(0, first->expected);
+	first->work.data = first;
+	uv_queue_work(http->loop, &first->work, parse_json, on_parsed); /* it cannot fail with these arguments */
+}
+
+/* In a compacted log the last piece of a line would pass for the key's value. */
+static bool cuts_lines(const struct http_request *request)
+{
+	struct service_log log;
+	return request->http->split_long_lines &&
+	       !(service_log(request->http->service, request->log, &log) == 0 && log.compact);
 }
 
 void http_decode(struct http_request *request,
@@ -173,15 +244,13 @@ void http_decode(struct http_request *request,
 		return;
 	}
 	*decoding = (struct http_decoding){request, cb, compressed ? begin_gzip : begin_text, request->body,
-	                                   request->body_size};
+	                                   request->body_size, cuts_lines(request)};
 	if (!compressed && request->body_size <= HTTP_DECODE_SMALL_SIZE) {
-		int rc = 0;
-		while (rc == 0 && decoding->step != NULL)
-			rc = decoding->step(decoding);
-		end(decoding, rc);
+		end(decoding, finish_steps(decoding));
 		return;
 	}
-	TAILQ_INSERT_TAIL(&http->decodings, decoding, link);
 	http->decoder.run = advance;
-	turn_queue(&http->decoder, TURN_REQUEST);
+	if (TAILQ_EMPTY(&http->decodings))
+		turn_queue(&http->decoder, TURN_REQUEST);
+	TAILQ_INSERT_TAIL(&http->decodings, decoding, link);
 }

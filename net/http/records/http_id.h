@@ -5,6 +5,8 @@
 #ifndef CLOG_NET_HTTP_RECORDS_HTTP_ID_H
 #define CLOG_NET_HTTP_RECORDS_HTTP_ID_H
 
+#include <stdbool.h>
+
 struct clog_error;
 struct http_lines;
 struct http_request;
@@ -12,8 +14,13 @@ struct http_request;
 #define HTTP_ID_HEADERS_SIZE 64U /* bytes of http_id_headers's longest text, the NUL included */
 
 /* Looks at the header of a request that appends. Sets request->id if it protects the append, and otherwise
- * request->id_warning. Returns 0, -ENOMEM, or -EINVAL with a sentence. */
+ * request->id_warning. Returns 0, or -ENOMEM with a sentence. */
 int http_id_take(struct http_request *request, const struct http_lines *lines, struct clog_error *err);
+/* Adds the warning that a retry would differ from this request, if that has an id. */
+void http_id_note_relative_time(struct http_request *request);
+/* If the cluster has refused the append only because it cannot use ids, replaces the id by a warning and returns true.
+ * The caller then appends again. */
+bool http_id_drop(struct http_request *request, int status);
 /* Writes the headers about the id for the answer to a successful append; empty if it had none. Returns the text. */
 const char *http_id_headers(const struct http_request *request, char text[HTTP_ID_HEADERS_SIZE]);
 

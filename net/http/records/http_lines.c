@@ -144,6 +144,7 @@ static int add_value(struct output *output, char *begin, const char *end)
 		else
 			*to++ = *at++;
 	}
+	memset(to, ' ', (size_t)(end - to)); /* so that the text can be split again */
 	return add(output, begin, (size_t)(to - begin));
 }
 

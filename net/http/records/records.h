@@ -19,6 +19,7 @@ struct http_decoded {
 	const struct service_batch *records; /* NULL if the body is one record's value, or could not be decompressed */
 	const char *text;                    /* the body, decompressed */
 	size_t size;
+	bool has_relative_time; /* as in struct service_builder */
 };
 /* Decodes the body of a pending request, and calls `cb` now or later, also if the connection has gone meanwhile. The
  * outcome is valid during that call. */
