@@ -12,6 +12,8 @@
  * its user's order: the kernel passes on only one write of an open file at a time. */
 #include "fs/private.h"
 
+#include "base/pool/ceiling.h"
+
 #include <errno.h>
 #include <stdlib.h>
 #include <sys/param.h>
@@ -49,7 +51,8 @@ static uint64_t stuck_ms(const struct fs *fs, uint64_t patience_ms)
 static bool is_past_limit(const struct fs *fs)
 {
 	const struct pool *count = &fs->pools[POOLS_WRITES], *bytes = &fs->pools[POOLS_WRITE_BYTES];
-	return count->total > count->rule.limit || bytes->total > bytes->rule.limit;
+	return count->total > count->rule.limit || bytes->total > bytes->rule.limit ||
+	       (bytes->total > 0 && ceiling_room(bytes->total) == 0);
 }
 
 static bool needs_stall(const struct fs *fs)

@@ -98,20 +98,53 @@ static void end_line(struct fs *fs, fuse_req_t req, const struct fuse_file_info 
 	write_start(fs, &(struct write){.req = req, .node = node, .file = *file, .closes = end == DRAFT_CLOSED});
 }
 
+/* Those who search a file that only takes writes have probably taken its path from a daemon's configuration. All such
+ * warnings have one subject, or `grep -r` would push out the user's other lines. */
+static void warn_of_reading(struct fs *fs, fuse_req_t req, uint64_t node, const struct fuse_file_info *file)
+{
+	char path[FS_PATH_SIZE];
+	if ((file->flags & O_ACCMODE) != O_RDONLY)
+		return;
+	logs_path(fs, node, path);
+	refusals_warn(&fs->refusals, fuse_req_ctx(req)->uid, UINT64_MAX, path,
+	              "this file only takes writes, and reads as empty; the records are in the log's 'stream'");
+}
+
 static void read_nothing(struct fs *fs, fuse_req_t req, uint64_t node, size_t size, off_t position,
                          const struct fuse_file_info *file)
 {
-	(void)fs, (void)node, (void)size, (void)position, (void)file;
+	(void)size, (void)position;
+	warn_of_reading(fs, req, node, file);
 	reply_data(req, NULL, 0);
+}
+
+static void read_offset(struct fs *fs, fuse_req_t req, uint64_t node, size_t size, off_t position,
+                        const struct fuse_file_info *file)
+{
+	warn_of_reading(fs, req, node, file);
+	acknowledgement_answer(fs, req, node, size, position, file);
+}
+
+/* cp makes a hole at a file's end by truncating. */
+static void set_once(struct fs *fs, fuse_req_t req, uint64_t node, const struct stat *attr, int set,
+                     const struct fuse_file_info *file)
+{
+	if (!(set & FUSE_SET_ATTR_SIZE) || file == NULL || once_truncate(fs, req, file, (uint64_t)attr->st_size))
+		set_nothing(fs, req, node, attr, set, file);
 }
 
 #define APPENDS .setattr = set_nothing, .takes_attributes = file_takes_attributes, .write = write_start
 
-static const struct file_ops ops_append = {APPENDS, .open = append_open, .read = acknowledgement_answer};
-static const struct file_ops ops_due_file = {APPENDS, .open = due_open, .read = acknowledgement_answer};
-static const struct file_ops ops_once_file = {APPENDS, .read = acknowledgement_answer};
+static const struct file_ops ops_append = {APPENDS, .open = append_open, .read = read_offset};
+static const struct file_ops ops_due_file = {APPENDS, .open = due_open, .read = read_offset};
+static const struct file_ops ops_once_file = {.skips = FILE_SKIPS_ONCE_AT_END | FILE_SKIPS_OPENER_AT_END,
+                                              .setattr = set_once,
+                                              .takes_attributes = file_takes_attributes,
+                                              .write = write_start,
+                                              .read = read_offset,
+                                              .end = once_end};
 static const struct file_ops ops_claim = {APPENDS, .read = read_nothing};
-static const struct file_ops ops_lines = {APPENDS, .open = lines_open, .read = acknowledgement_answer, .end = end_line,
+static const struct file_ops ops_lines = {APPENDS, .open = lines_open, .read = read_offset, .end = end_line,
                                           .release = lines_release};
 /* It knows by itself which requests are safe to repeat, and checks the right again for each batch. Its writes promise
  * nothing yet, so they need not wait for a late change. */

@@ -9,16 +9,17 @@
 
 #include <errno.h>
 
+#define FILE_SIZE 512U /* bytes of memory for an open file, roughly */
 /* The sizes of a pool of which each user gets half of what the others leave. */
 #define HALVES(size) 0, (size), (size) / 32
 /* Parts of rules that several pools have in common. */
 #define NO_COPY "a program that maps this file can get SIGBUS after a trim: this mount has "
 #define WRITE_BYTES(text, size)                                                                                        \
 	"mount_write_memory", "too many writes are waiting in this mount (at most " text ")", -EHOSTUNREACH,           \
-		POOL_SIZES((size_t)(size))
+		POOL_SIZES((size_t)(size)), .bytes = 1
 #define LOOKUPS(name, subject)                                                                                         \
 	name, "did not look up " subject ": too many requests are waiting for lookups (at most 8 MiB per user)",       \
-		-EAGAIN, POOL_SIZES(2 * (size_t)WAIT_INQUIRIES_SIZE_MAX)
+		-EAGAIN, POOL_SIZES(2 * (size_t)WAIT_INQUIRIES_SIZE_MAX), .bytes = 1
 
 _Static_assert(POOL_CAPACITY(KEEP_FILES_MAX) + 2 * POOLS_VITAL_MAX + POOL_CAPACITY(LOCKS_LOCAL_MAX) +
                                POOL_CAPACITY(LOCKS_KEYS_MAX) * (1 + KEEP_LOCK_PIECES) +
@@ -30,7 +31,7 @@ static const struct pool_rule rules[POOLS_KIND_COUNT] = {
 	[POOLS_TEXT_BYTES] = {"mount_memory",
                               "this user has reached the mount's memory quota for open and temporary files (at most "
                               "64 MiB)",
-                              -ENOMEM, HALVES(POOLS_MEMORY_SIZE)},
+                              -ENOMEM, HALVES(POOLS_MEMORY_SIZE), .bytes = 1},
 	[POOLS_TEMPORARY_FILES] = {"mount_temporary_files",
                                    "too many temporary files in this mount (at most 1,024 per user, 2,048 in all)",
                                    -ENFILE, HALVES(KEYS_TEMPORARY_MAX)},
@@ -45,7 +46,7 @@ static const struct pool_rule rules[POOLS_KIND_COUNT] = {
                           "user, 512 in all)",
                           -ENFILE, HALVES(MOVERS_MAX)},
 	[POOLS_FILES] = {"mount_files", "too many open files in this mount (at most 262,144)", -ENFILE,
-                         POOL_SIZES(KEEP_FILES_MAX)},
+                         POOL_SIZES(KEEP_FILES_MAX), .bytes = FILE_SIZE},
 	[POOLS_VITAL_FILES] = {NULL, NULL, 0, HALVES(POOLS_VITAL_MAX)}, /* it refuses nothing */
 	[POOLS_JOBS] = {"mount_jobs", "too many open 'take' and 'pending' files in this mount (at most 16,384)",
                         -ENFILE, POOL_SIZES(JOB_SLOTS_MAX)},
@@ -57,17 +58,21 @@ static const struct pool_rule rules[POOLS_KIND_COUNT] = {
                                 -ENFILE, POOL_SIZES(MAPPED_FILES_MAX)},
 	/* The reserve lets another user copy one of the largest parts. */
 	[POOLS_MAPPED_BYTES] = {"mount_mapped_memory", NO_COPY "too many copies of mapped files (at most 68 MiB)",
-                                -ENOMEM, MAPPED_SIZE_MAX, MAPPED_SIZE_MAX / 2, MAPPED_SIZE_MAX / 32},
+                                -ENOMEM, MAPPED_SIZE_MAX, MAPPED_SIZE_MAX / 2, MAPPED_SIZE_MAX / 32, .bytes = 1},
 	[POOLS_WRITES] = {"mount_writes", "too many writes are waiting in this mount (at most 16,384)", -EHOSTUNREACH,
                           POOL_SIZES(WAIT_WRITES_MAX)},
 	[POOLS_WRITE_BYTES] = {WRITE_BYTES("32 MiB", WAIT_WRITES_SIZE_MAX)},
 	[POOLS_BUFFERED_BYTES] = {"mount_buffered",
                                   "a write has to wait: too many lines of 'buffered' are queued in this mount (at most "
                                   "48 MiB)",
-                                  -EAGAIN, POOL_SIZES(BUFFERED_POOL_SIZE)},
+                                  -EAGAIN, POOL_SIZES(BUFFERED_POOL_SIZE), .bytes = 1},
+	/* A write must not wait here: the writers that hold the pool may be waiting themselves. */
+	[POOLS_PIECE_BYTES] = {"mount_unfinished_lines",
+                               "too many bytes of lines without a newline are waiting in this mount (at most 64 MiB)",
+                               -ENOMEM, POOL_SIZES(POOLS_PIECES_SIZE), .bytes = 1},
 	[POOLS_PARKED_BYTES] = {"mount_parked_requests",
                                 "too many requests are waiting for a late commit or a restart (at most 32 MiB)",
-                                -EAGAIN, POOL_SIZES(WAIT_PARKED_SIZE_MAX)},
+                                -EAGAIN, POOL_SIZES(WAIT_PARKED_SIZE_MAX), .bytes = 1},
 	[POOLS_NAME_BYTES] = {LOOKUPS("mount_name_lookups", "the user's name")},
 	[POOLS_FACT_BYTES] = {LOOKUPS("mount_process_lookups", "the calling process")},
 };

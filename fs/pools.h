@@ -17,6 +17,7 @@
 #include <sys/types.h>
 
 #define POOLS_MEMORY_SIZE (128U << 20) /* bytes of open keys, temporary files and open texts */
+#define POOLS_PIECES_SIZE (64U << 20)  /* bytes of unfinished lines in `lines` and `buffered` */
 #define POOLS_VITAL_MAX 256U           /* files in POOLS_VITAL_FILES; further ones count as any other file */
 
 struct fs;
@@ -44,6 +45,7 @@ enum pools_kind {
 	POOLS_WRITES,       /* writes that wait for room in the service's queue, */
 	POOLS_WRITE_BYTES,  /* and their data */
 	POOLS_BUFFERED_BYTES, /* lines that `buffered` has accepted */
+	POOLS_PIECE_BYTES,  /* unfinished lines of `buffered` and `lines` */
 	POOLS_PARKED_BYTES, /* copies of requests that wait for a late commit, or for a log after a restart */
 	POOLS_NAME_BYTES,   /* copies of requests that wait for their user's name */
 	POOLS_FACT_BYTES,   /* copies of requests that wait for facts about their process */

@@ -86,6 +86,8 @@ static const struct row {
          "copy the file, or create a symbolic link outside the mount"},
 	{EPERM, ANY_FILE, OP(MKNOD), "cannot create pipes, sockets or devices in the mount",
          "write to a log's 'append', and read its 'follow'"},
+	{EPERM, NODE_ONCE_FILE, OP(FALLOCATE), "a record cannot have a hole or reserved space",
+         "write it in one piece; copy a sparse file with 'dd bs=1M'"},
 	{EPERM, ANY_FILE, OP(FALLOCATE), "cannot reserve space in a log",
          "just write to it; 'retention' limits its size"},
 	{EPERM, NODE_KEYS, OP(MKDIR), "keys/ cannot have folders",

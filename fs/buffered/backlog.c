@@ -72,6 +72,7 @@ const char *buffered_notice(void)
 void buffered_init(struct fs *fs)
 {
 	fs->buffered.patience.timeout_ms = SERVICE_NEVER;
+	TAILQ_INIT(&fs->buffered.syncs);
 	report(&fs->buffered.report);
 }
 

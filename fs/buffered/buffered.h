@@ -14,20 +14,24 @@
  * 7. Processes that share an open file count as one writer. If the mount outlives a crash, their writes go on.
  * 8. The kernel reports the last close only after it has returned. So that close ends an unfinished line, but cannot
  *    confirm it. A line that is too long for a record is split between UTF-8 characters.
+ * 9. An fsync also waits for the finished lines of the log's other open files on this mount, and fails with theirs. It
+ *    leaves their unfinished lines alone, and does not report what they have lost before it.
  *
  *     line_queue.c  cuts bytes into lines, and queues them
- *     sender.c      sends a queue's batches, and answers the requests that wait for them
+ *     sender.c      sends a queue's batches, and answers the writes and closes that wait for them
+ *     syncs.c       answers the fsyncs
  *     closers.c     remembers which processes have written, since only their close waits
  *     requests.c    the file's operations, and its state in a hand-over
  *     trial.c       asks at an open whether a client may append, which only its servers know
  *     backlog.c     all open files with queued lines: their metrics, and whether they put a hand-over off
  *
- * May use: core/ and files/. */
+ * May use: caller/, core/ and files/. */
 #ifndef CLOG_FS_BUFFERED_BUFFERED_H
 #define CLOG_FS_BUFFERED_BUFFERED_H
 
 #include "base/buffer/buffer.h"
 #include "base/observe/limit.h"
+#include "fs/core/wait.h"
 #include "fs/files/files.h"
 #include "service/append.h"
 
@@ -48,6 +52,8 @@ struct buffered_mount {
 	uint32_t refused_count;           /* those of them whose last batch was refused */
 	struct timer report;              /* updates the metrics while there are any */
 	struct timer room;                /* retries the writes that wait, once for all batches that have ended */
+	struct wait_queue syncs;          /* the fsyncs that wait */
+	struct timer review;              /* answers those, likewise once for all batches */
 	struct observe_limit told;        /* of events about the further losses of open files */
 };
 

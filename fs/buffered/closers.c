@@ -5,6 +5,7 @@
 struct closer {
 	uint64_t owner;
 	uint64_t end; /* the position after its last write */
+	pid_t pid;    /* once it has closed the file after that write, and the mount can see it; else 0 */
 	bool gave_up;
 };
 
@@ -33,11 +34,23 @@ void closers_wrote(struct closers *closers, uint64_t owner, uint64_t end)
 		closers->unknown_end = end;
 }
 
-uint64_t closers_end(const struct closers *closers, uint64_t owner, bool *gave_up)
+uint64_t closers_end(struct closers *closers, uint64_t owner, pid_t caller, bool *gave_up)
 {
-	const struct closer *const known = find(closers, owner);
+	struct closer *const known = find(closers, owner);
+	const pid_t pid = known != NULL && caller != 0 ? caller_process(caller) : 0;
+	if (known != NULL && known->pid != 0 && known->pid != pid)
+		*known = (struct closer){.owner = owner};
+	if (known != NULL)
+		known->pid = pid;
 	*gave_up = known != NULL && known->gave_up;
 	return MAX(known != NULL ? known->end : 0, closers->unknown_end);
+}
+
+void closers_failed(struct closers *closers, uint64_t owner)
+{
+	struct closer *const known = find(closers, owner);
+	if (known != NULL && known->pid == 0)
+		*known = (struct closer){.owner = owner};
 }
 
 void closers_give_up(struct closers *closers, uint64_t owner)

@@ -5,6 +5,8 @@
 #include <assert.h>
 #include <sys/param.h>
 
+#define SLACK_SIZE 256U
+
 /* Whole lines. A chunk usually becomes one batch, so nothing is moved when lines leave the queue. */
 struct line_chunk {
 	struct line_chunk *next;
@@ -63,6 +65,18 @@ static size_t put_lines(struct line_queue *queue, const char *text, size_t size)
 	}
 }
 
+/* A short piece must not keep the memory of the long lines before it. */
+static void shrink(struct buffer *piece)
+{
+	if (piece->size == 0) {
+		buffer_finish(piece);
+		return;
+	}
+	void *const data = piece->capacity > 2 * piece->size + SLACK_SIZE ? realloc(piece->data, piece->size) : NULL;
+	if (data != NULL)
+		*piece = (struct buffer){data, piece->size, piece->size};
+}
+
 /* Adds bytes that complete at least one line. */
 static int add_lines(struct line_queue *queue, const char *data, size_t size, uint64_t now_ms)
 {
@@ -80,8 +94,7 @@ static int add_lines(struct line_queue *queue, const char *data, size_t size, ui
 	piece->size = total - done;
 	if (piece->size > 0)
 		memmove(piece->data, data + done, piece->size);
-	else
-		buffer_finish(piece);
+	shrink(piece);
 	return 0;
 }
 

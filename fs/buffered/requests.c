@@ -24,6 +24,7 @@ static void begin(struct buffered *file)
 {
 	TAILQ_INIT(&file->waiters);
 	file->charge = (struct pools_charge){.kind = POOLS_BUFFERED_BYTES, .uid = file->handle.opener.uid};
+	file->piece_charge = (struct pools_charge){.kind = POOLS_PIECE_BYTES, .uid = file->handle.opener.uid};
 	file->handle.kept->value = SERVED_AS_BUFFERED;
 }
 
@@ -36,6 +37,7 @@ static void finish(struct handle *handle)
 	}
 	timer_stop(&handle->fs->timers, &file->late);
 	pools_set(handle->fs, &file->charge, 0);
+	pools_set(handle->fs, &file->piece_charge, 0);
 	line_queue_clear(&file->queue);
 	closers_trim(&file->closers, UINT64_MAX);
 }
@@ -137,6 +139,15 @@ static bool fits_window(const struct buffered *file, const struct write *write)
 	return line_queue_size(&file->queue) + file->queue.piece.size + write->size <= BUFFERED_WINDOW_SIZE;
 }
 
+/* Returns 0 if the pool has room for the piece that the write leaves. */
+static int check_piece(struct buffered *file, const struct write *write)
+{
+	const char *const newline = memrchr(write->data, '\n', write->size);
+	const size_t before = file->queue.piece.size;
+	const size_t after = newline != NULL ? write->size - (size_t)(newline + 1 - write->data) : before + write->size;
+	return after > before ? pools_check(file->handle.fs, POOLS_PIECE_BYTES, file->charge.uid, after - before) : 0;
+}
+
 static int accept_bytes(struct buffered *file, const struct write *write)
 {
 	const char *const newline = file->skips_rest ? memchr(write->data, '\n', write->size) : NULL;
@@ -156,7 +167,7 @@ static void end_piece(struct buffered *file)
 {
 	if (line_queue_end(&file->queue, now_of(file->handle.fs)) != 0) {
 		sender_lose(file, 1, submit_reason(-ENOMEM));
-		file->queue.piece.size = 0;
+		buffer_finish(&file->queue.piece);
 		file->skips_rest = true;
 	}
 	sender_note(file);
@@ -170,10 +181,15 @@ int buffered_try(struct fs *fs, const struct write *write)
 		submit_explain(fs, &file->handle, rc);
 		return rc;
 	}
-	if (!fits_window(file, write) ||
-	    !pools_allow(fs, POOLS_BUFFERED_BYTES, file->charge.uid, file->queue.piece.size + write->size))
+	if (!fits_window(file, write))
 		return -EAGAIN;
-	rc = accept_bytes(file, write);
+	if (!pools_allow(fs, POOLS_BUFFERED_BYTES, file->charge.uid, file->queue.piece.size + write->size)) {
+		sender_offer_room(fs);
+		return -EAGAIN;
+	}
+	rc = check_piece(file, write);
+	if (rc == 0)
+		rc = accept_bytes(file, write);
 	if (rc != 0)
 		return rc;
 	/* O_SYNC is a write and an fsync. But the kernel may have cut a write that is larger than a record. */
@@ -210,17 +226,21 @@ void buffered_write(struct fs *fs, const struct write *write)
 void buffered_end(struct fs *fs, fuse_req_t req, const struct fuse_file_info *info, enum draft_end end)
 {
 	struct buffered *const file = handle_of(fs, info);
-	struct awaited awaited = {.closes = end == DRAFT_CLOSED, .closer = info->lock_owner};
+	struct awaited awaited = {.closes = true, .closer = info->lock_owner};
 	bool gave_up = false;
-	if (!awaited.closes)
+	if (end != DRAFT_CLOSED) {
 		end_piece(file);
-	awaited.position = file->queue.end;
-	if (awaited.closes)
-		awaited.position = MIN(awaited.position, closers_end(&file->closers, awaited.closer, &gave_up));
-	if (gave_up && awaited.position > file->queue.begin)
+		syncs_await(file, req);
+		return;
+	}
+	const uint64_t written = closers_end(&file->closers, awaited.closer, fuse_req_ctx(req)->pid, &gave_up);
+	awaited.position = MIN(file->queue.end, written);
+	if (gave_up && awaited.position > file->queue.begin) {
+		closers_failed(&file->closers, awaited.closer);
 		reply_error(req, -ETIMEDOUT);
-	else
+	} else {
 		sender_await(file, req, &awaited);
+	}
 }
 
 static void end_late(struct timer *timer)

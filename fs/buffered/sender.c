@@ -17,6 +17,7 @@
 struct waiter {
 	struct wait wait;
 	struct awaited awaited;
+	struct buffered *file;
 };
 
 static uint64_t now_of(const struct buffered *file)
@@ -46,13 +47,17 @@ static void aborted(struct wait *wait)
 	TAILQ_FOREACH(file, backlog_files(), in_backlog)
 	if (wait->closes && file->handle.fs == wait->fs)
 		closers_give_up(&file->closers, waiter->awaited.closer);
+	if (wait->closes)
+		closers_failed(&waiter->file->closers, waiter->awaited.closer);
 	wait_end(wait);
 	free(waiter);
 }
 
-/* A write vouches only for its own lines, but an fsync or a close for all earlier ones. */
-static void answer(const struct buffered *file, fuse_req_t req, const struct awaited *awaited, int status)
+/* A write vouches only for its own lines, but a close for all earlier ones. */
+static void answer(struct buffered *file, fuse_req_t req, const struct awaited *awaited, int status)
 {
+	if (awaited->closes && status != 0)
+		closers_failed(&file->closers, awaited->closer);
 	reply_done(req, awaited->size, awaited->size == 0 && file->handle.kept->buffered.has_lost ? -EIO : status);
 }
 
@@ -78,7 +83,7 @@ void sender_await(struct buffered *file, fuse_req_t req, const struct awaited *a
 	if (waiter == NULL) {
 		answer(file, req, awaited, is_done ? 0 : -ETIMEDOUT);
 	} else {
-		*waiter = (struct waiter){.wait.closes = awaited->closes, .awaited = *awaited};
+		*waiter = (struct waiter){.wait.closes = awaited->closes, .awaited = *awaited, .file = file};
 		wait_begin(&waiter->wait, fs, &type);
 		wait_join(&waiter->wait, &file->waiters);
 		wait_set_deadline(&waiter->wait, buffered_deadline(fs, now_of(file)));
@@ -103,6 +108,7 @@ void sender_note(struct buffered *file)
 	kept->buffered.is_mid_line = has_piece || file->skips_rest;
 	kept->dirty = kept->buffered.lines > 0;
 	pools_set(file->handle.fs, &file->charge, line_queue_size(&file->queue));
+	pools_set(file->handle.fs, &file->piece_charge, file->queue.piece.size);
 	if (file->is_queued || file->queue.count == 0)
 		return;
 	file->is_queued = true;
@@ -173,11 +179,18 @@ static void offer_room(struct timer *timer)
 	defer_retry_buffered(CONTAINER_OF(timer, struct fs, buffered.room));
 }
 
+void sender_offer_room(struct fs *fs)
+{
+	if (!timer_is_set(&fs->buffered.room))
+		timer_tick(&fs->timers, &fs->buffered.room, offer_room);
+}
+
 /* Acts on the outcome of a batch, or of the attempt to send one. */
 static void conclude(struct buffered *file, int status)
 {
 	struct fs *const fs = file->handle.fs;
 	const bool keeps = submit_refused(status) && !is_final(status) && !is_ending(fs);
+	syncs_note(file, status == 0 ? 0 : keeps ? -ETIMEDOUT : -EIO);
 	if (status == 0)
 		line_queue_pop(&file->queue, &file->batch);
 	else if (!keeps)
@@ -262,7 +275,7 @@ void sender_plan(struct buffered *file)
 	if (file->queue.count == 0 || file->batch.count > 0)
 		return;
 	const bool is_urgent = !TAILQ_EMPTY(&file->waiters) || line_queue_size(&file->queue) >= LINGER_SIZE ||
-	                       is_ending(file->handle.fs);
+	                       line_queue_since_ms(&file->queue) <= file->synced_ms || is_ending(file->handle.fs);
 	const uint64_t next_ms = is_urgent ? AT_ONCE : line_queue_since_ms(&file->queue) + LINGER_MS;
 	if (file->next_ms == 0 || next_ms < file->next_ms)
 		wait_set_deadline(&file->hold, file->next_ms = next_ms);

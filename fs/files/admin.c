@@ -78,6 +78,7 @@ static void explain(const struct admin_command *admin, int status, struct clog_e
 			"folder");
 	else if (!service_explain(admin->caller.service, command, status, cause))
 		clog_error_set(cause, status, "%s", submit_reason(status));
+	clog_error_advise(cause, status, service_explain_advice(admin->caller.service, command, cause));
 }
 
 static void answered(struct command *command, fuse_req_t req, int status)

@@ -1,6 +1,9 @@
 #include "fs/files/admin_warn.h"
 
 #include "service/gate/gate.h"
+#include "service/text/reader_text.h"
+#include "service/text/retention.h"
+#include "service/text/typed.h"
 
 #include <inttypes.h>
 #include <string.h>
@@ -8,12 +11,20 @@
 /* The settings that a text has reset by leaving them out. "all" and "default" say that they mean all of them. */
 static unsigned find_omitted(const struct admin_change *change)
 {
-	const char *keys[SERVICE_CHANGE_KEYS_MAX];
-	unsigned omitted = 0;
-	const size_t count = strchr(change->text, '=') != NULL ? service_change_keys(change->command->lifted, keys) : 0;
-	for (size_t i = 0; i < count && change->command->kept == 0; i++)
-		omitted |= strcasestr(change->text, keys[i]) == NULL ? service_change_find(keys[i]) : 0;
-	return omitted;
+	const struct service_command *const command = change->command;
+	char *const text = command->kept == 0 && command->lifted != 0 ? strdup(change->text) : NULL;
+	char name[SERVICE_LOG_NAME_SIZE];
+	struct retention retention = {0};
+	unsigned absent = 0;
+	if (text == NULL)
+		return 0;
+	service_typed_clean(text);
+	if (command->kind == SERVICE_DELIVERY)
+		service_delivery_parse(&(struct service_delivery){0}, name, &absent, text, NULL);
+	else if (command->kind == SERVICE_RETAIN && retention_parse(&retention, text, NULL) == 0)
+		absent = retention.absent;
+	free(text);
+	return absent & command->lifted;
 }
 
 void admin_warn(struct fs *fs, const struct admin_change *change)

@@ -79,6 +79,9 @@ extern const struct handle_type handle_once;
 void once_create(struct fs *fs, fuse_req_t req, uint64_t folder, const char *name, mode_t mode,
                  struct fuse_file_info *file);
 int once_write(struct fs *fs, const struct write *write);
+/* Whether the open file may be truncated to that size. If not, the request is answered. */
+bool once_truncate(struct fs *fs, fuse_req_t req, const struct fuse_file_info *file, uint64_t size);
+void once_end(struct fs *fs, fuse_req_t req, const struct fuse_file_info *file, enum draft_end end);
 
 /* ---- append.c ---- */
 

@@ -31,6 +31,7 @@ struct carry {
 struct lines_handle {
 	struct handle handle;
 	struct carry carry;
+	struct pools_charge charge; /* for the carry */
 	bool lost; /* the carry, with the process that had it */
 	uint64_t carry_of;  /* the write that touched the carry last */
 	uint64_t failed_of; /* the last one that failed when another had touched it already; 0: none */
@@ -88,6 +89,19 @@ static int carry_add(struct carry *carry, const char *data, uint32_t size)
 static void finish(struct handle *handle)
 {
 	free(((struct lines_handle *)handle)->carry.bytes);
+	pools_set(handle->fs, &((struct lines_handle *)handle)->charge, 0);
+}
+
+static void count_carry(struct lines_handle *handle)
+{
+	if (handle->carry.size == 0) {
+		free(handle->carry.bytes);
+		handle->carry.bytes = NULL;
+		handle->carry.capacity = 0;
+	}
+	handle->charge.kind = POOLS_PIECE_BYTES;
+	handle->charge.uid = handle->handle.opener.uid;
+	pools_set(handle->handle.fs, &handle->charge, handle->carry.size);
 }
 
 static int save(struct handle *handle)
@@ -116,7 +130,9 @@ static int load(struct handle *handle, const char *bytes, size_t size)
 	lines->untold = saved.untold;
 	lines->goes_on = saved.goes_on != 0;
 	lines->carry.dropping = saved.dropping != 0;
-	return carry_add(&lines->carry, bytes + sizeof saved, (uint32_t)(size - sizeof saved));
+	const int rc = carry_add(&lines->carry, bytes + sizeof saved, (uint32_t)(size - sizeof saved));
+	count_carry(lines);
+	return rc;
 }
 
 const struct handle_type handle_lines = {
@@ -127,6 +143,7 @@ static void note_carry(struct lines_handle *handle)
 {
 	handle->handle.kept->dirty = handle->carry.size > 0 || handle->carry.dropping;
 	handle->handle.kept->value = handle->carry.writer;
+	count_carry(handle);
 }
 
 void lines_open(struct fs *fs, fuse_req_t req, uint64_t node, struct fuse_file_info *file)
@@ -357,6 +374,10 @@ static int take_write(struct fs *fs, struct lines_handle *handle, const struct w
 	if (rc == -EMSGSIZE)
 		carry_drop(handle, write);
 	if (rc != 0)
+		return rc;
+	const size_t after = cut.rest_size + (cut.count > 0 ? 0 : handle->carry.size);
+	if (after > handle->carry.size &&
+	    (rc = pools_check(fs, POOLS_PIECE_BYTES, handle->handle.opener.uid, after - handle->carry.size)) != 0)
 		return rc;
 	if (cut.count > 0)
 		return append_lines(fs, write, &cut);

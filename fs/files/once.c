@@ -3,6 +3,9 @@
  * As in due/, no lookup finds such a name, so every open(2) arrives as a creation. The open file keeps the id. It is
  * saved as the text of a handle_newer_text, so that an older version refuses its writes after a hand-over.
  *
+ * The record must be the whole file. So a hole is refused, whether a seek or a truncation makes it: cp skips the zeros
+ * of a sparse file in these ways.
+ *
  * The id survives a reload. After a crash of the mount's process, the open file's write fails with ESTALE. */
 #include "fs/private.h"
 
@@ -16,11 +19,16 @@
 
 _Static_assert(NAME_MAX <= SERVICE_ID_SIZE_MAX, "every name is an id");
 
+#define HOLE                                                                                                           \
+	"a record must be the whole file, in one write, but this file has a hole or was truncated; copy a sparse "     \
+	"file with 'dd bs=1M'"
+
 /* kept->value is 0 before the first write, and then a hash of its bytes. kept->dirty says that it has not failed. */
 struct once_handle {
 	struct handle handle;
 	uint32_t size; /* of the id; 0: it was lost in a crash */
 	char id[SERVICE_ID_SIZE_MAX];
+	uint64_t file_size; /* from the write or a truncation; 0 before those */
 };
 
 struct once_request {
@@ -68,7 +76,6 @@ void once_create(struct fs *fs, fuse_req_t req, uint64_t folder, const char *nam
 	tree_own(fs, req, node, &attr);
 	file->fh = handle_number(&once->handle);
 	file->direct_io = 1;
-	file->noflush = 1;
 	if (!reply_created(req, node, &attr, file))
 		handle_destroy(&once->handle);
 }
@@ -98,6 +105,12 @@ int once_write(struct fs *fs, const struct write *write)
 		return -EPERM;
 	if (once->size == 0)
 		return -ESTALE;
+	if (write->position != 0 || (once->file_size != 0 && once->file_size != write->size)) {
+		kept->value = UINT64_MAX - 1; /* no hash, so that no further piece is appended */
+		reply_refusal(write->req, -EPERM, HOLE);
+		return 0;
+	}
+	once->file_size = write->size;
 	kept->value = hash;
 	if (write->size > SERVICE_RECORD_SIZE_MAX)
 		return -EMSGSIZE;
@@ -113,4 +126,25 @@ int once_write(struct fs *fs, const struct write *write)
 	if (rc != 0)
 		free(request);
 	return rc;
+}
+
+bool once_truncate(struct fs *fs, fuse_req_t req, const struct fuse_file_info *file, uint64_t size)
+{
+	struct once_handle *once = handle_of(fs, file);
+	if (once->handle.kept->dirty && size != once->file_size) {
+		reply_refusal(req, -EPERM, HOLE);
+		return false;
+	}
+	once->file_size = size;
+	return true;
+}
+
+/* A file that is one hole gets no write at all. */
+void once_end(struct fs *fs, fuse_req_t req, const struct fuse_file_info *file, enum draft_end end)
+{
+	const struct once_handle *once = handle_of(fs, file);
+	if (once->file_size != 0 && once->handle.kept->value == 0)
+		reply_refusal(req, -EPERM, HOLE);
+	else
+		reply_error(req, 0);
 }

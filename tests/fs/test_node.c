@@ -131,12 +131,12 @@ static void only_keys_jobs_drafts_and_buffered_skip_checks_of_rights(void **stat
 	(void)state;
 	for (enum node_kind kind = NODE_ROOT; kind < NODE_KIND_LIMIT; kind++) {
 		const bool is_job = kind == NODE_TAKE_JOB || kind == NODE_PENDING_JOB;
+		const bool only_reports = kind == NODE_BUFFERED || kind == NODE_ONCE_FILE; /* at a close */
 		if (kind == NODE_KEYS)
 			assert_int_equal(file_table[node_type(kind)->ops]->skips, FILE_SKIPS_RIGHT_AT_CREATE);
 		else if (node_type(kind)->mode != 0 && kind != NODE_KEY)
 			assert_int_equal(file_table[node_type(kind)->ops]->skips & ~others,
-			                 is_job || draft_is(kind) || kind == NODE_BUFFERED ? FILE_SKIPS_OPENER_AT_END
-			                                                                   : 0);
+			                 is_job || draft_is(kind) || only_reports ? FILE_SKIPS_OPENER_AT_END : 0);
 	}
 }
 

@@ -91,11 +91,11 @@ static void with_too_many_writers_every_close_waits(void **state)
 	(void)state;
 	for (uint64_t owner = 1; owner <= CLOSERS_MAX; owner++)
 		closers_wrote(&closers, owner, owner);
-	assert_int_equal(closers_end(&closers, 7, &gave_up), 7);
-	assert_int_equal(closers_end(&closers, UINT64_MAX, &gave_up), 0);
+	assert_int_equal(closers_end(&closers, 7, 0, &gave_up), 7);
+	assert_int_equal(closers_end(&closers, UINT64_MAX, 0, &gave_up), 0);
 	closers_wrote(&closers, CLOSERS_MAX + 1, 5000);
-	assert_int_equal(closers_end(&closers, CLOSERS_MAX + 1, &gave_up), 5000);
-	assert_int_equal(closers_end(&closers, UINT64_MAX, &gave_up), 5000);
+	assert_int_equal(closers_end(&closers, CLOSERS_MAX + 1, 0, &gave_up), 5000);
+	assert_int_equal(closers_end(&closers, UINT64_MAX, 0, &gave_up), 5000);
 	closers_trim(&closers, 5000);
 	assert_null(closers.list.data);
 }

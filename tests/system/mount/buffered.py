@@ -141,6 +141,37 @@ class Lines(BufferedTest):
         self.assert_same(self.stream(), numbered(0, BATCH_COUNT + 10, 8) + b"again\n", "the stream")
         self.assertEqual(metric(self.mount, "clog_buffered_lost_total"), 0)
 
+    def test_an_fsync_fails_with_the_lines_of_another_open_file(self):
+        writer, syncer = self.scribe(), self.scribe()
+        self.keep_a_line(writer)
+        self.assertEqual(syncer.tries("fsync(file)"), errno.ETIMEDOUT)
+        syncer.does("close(dup(file))")
+        self.set_cap(b"none")
+        syncer.does("fsync(file)")
+        self.assertEqual(self.records()[-1], b"kept\n")
+
+    def test_a_process_that_wrote_nothing_does_not_fail_for_one_that_has_gone(self):
+        """On one processor, the next process gets the lock owner of the last."""
+        scribe = self.scribe()
+        scribe.does("os.sched_setaffinity(0, [min(os.sched_getaffinity(0))])")
+        scribe.does("subprocess.run(['printf', 'gone'], stdout=file, check=True)")
+        self.keep_a_line(self.scribe())
+        self.assertEqual(scribe.tries("fsync(file)"), errno.ETIMEDOUT)
+        scribe.does("for _ in range(20): subprocess.run(['sleep', '0'], stdout=file, check=True)")
+
+    def test_unfinished_lines_have_a_limit(self):
+        files = [os.open(f"{self.mount}/web/{name}", os.O_WRONLY) for name in ("lines", "buffered") * 35]
+        outcomes = [users.outcome(os.write, file, b"x" * 1_000_000) for file in files]
+        self.assertEqual(outcomes[67:], [errno.ENOMEM] * 3)
+        self.assertRegex(self.errors(), r"lines without a newline .*at most 64 MiB")
+        for file in files[:2]:
+            os.write(file, b"\n")
+        for file in files[68:]:
+            os.write(file, b"y" * 1_000_000)
+        for file in files:
+            os.close(file)
+        until(lambda: self.stream().count(b"x") == 67_000_000 and self.stream().count(b"y") == 2_000_000, 60)
+
     def test_an_fsync_succeeds_as_soon_as_there_is_room(self):
         scribe = self.scribe()
         self.keep_a_line(scribe)

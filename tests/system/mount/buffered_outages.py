@@ -90,6 +90,20 @@ class Outages(OutageTest):
             scribe.does("close(file)")
         self.assertEqual(sorted(self.stream().splitlines(keepends=True)), [b"early\n", b"late\n"])
 
+    def test_an_fsync_waits_for_the_finished_lines_of_the_logs_other_open_files(self):
+        os.mkdir(self.mount + "/other")
+        writer, syncer, stranger = self.scribe(), self.scribe(), self.scribe(log="other")
+        self.begin_outage()
+        writer.write(b"paid\nunfinished")
+        syncer.begin("fsync(file)")
+        stranger.does("fsync(file)")
+        await_backlog(self.mount, 5, seconds=1)
+        self.assertFalse(syncer.has_returned())
+        self.end_outage()
+        self.assertEqual((syncer.outcome(), self.stream()), (0, b"paid\n"))
+        writer.does("write(file, b' line\\n'); close(file)")
+        self.assertEqual(self.stream(), b"paid\nunfinished line\n")
+
     def test_a_killed_leader_costs_no_line(self):
         self.let_lead(self.members[1])
         scribe = self.scribe()

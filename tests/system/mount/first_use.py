@@ -80,7 +80,7 @@ class FirstUse(member.MemberTest):
 
     def test_every_file_that_can_be_read_has_its_true_size(self):
         self.shell("printf 'one\\ntwo\\n' >> mnt/log/lines")
-        paths = self.shell("find mnt -type f ! -name append ! -name lines").decode().split()
+        paths = self.shell("find mnt -type f ! -name append ! -name lines ! -name errors").decode().split()
         self.assertGreaterEqual(len(paths), 2 + 3 + 6 + 6)
         for path in paths:
             if path.endswith(("status/metrics", "status/health")):

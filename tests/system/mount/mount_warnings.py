@@ -22,6 +22,12 @@ MISTAKES = [
      "orders/retention: '>' replaces all the settings, so it has removed age"),
     ("echo in_flight=4 > orders/readers/r/delivery; echo timeout=5m >> orders/readers/r/delivery",
      "echo in_flight=8 > orders/readers/r/delivery", "orders/readers/r/delivery: '>' .*removed timeout"),
+    ("mkdir timeout-log; echo timeout=5m attempts=3 dead_letter=timeout-log > drop/readers/r/delivery",
+     "echo attempts=4 dead_letter=timeout-log > drop/readers/r/delivery", "drop/readers/r/delivery: .*removed timeout"),
+    ("echo bytes=1GB age=7d > drop/retention; echo bytes=1GB age=none > drop/retention; echo age=7d >> drop/retention",
+     "echo 'bytes=2GB # more storage' > drop/retention", "drop/retention: '>' .*removed age"),
+    *((f"exec 3<> plain/{name}; cat <&3; cat plain/stream", f"! grep ERROR plain/{name}", f"plain/{name}: .*'stream'")
+      for name in ("append", "lines", "buffered")),
     ("echo x >> plain/append; cat plain/parts/*", "cat orders/parts/*", "orders/parts: .*'whole_parts'"),
     ("head -c 65536 /dev/zero > ../piece; cp ../piece plain/append",
      "dd if=/dev/zero of=plain/append bs=64K count=2 status=none", "plain/append: .*in pieces"),
