@@ -1,7 +1,7 @@
 cyaml_dep = [dependency('libcyaml'), dependency('yaml-0.1')]
 
 # What clogd is told, apart, so that it can be tested.
-options_lib = static_library('options', 'options/options.c', 'options/options_help.c', 'options/config.c', 'options/guess.c', 'options/init.c', 'daemon/folders.c', 'options/misread.c', 'options/owner.c', 'options/portable.c', 'options/process.c',
+options_lib = static_library('options', 'options/options.c', 'options/options_help.c', 'options/config.c', 'options/guess.c', 'options/init.c', 'daemon/cgroup.c', 'daemon/folders.c', 'options/misread.c', 'options/owner.c', 'options/portable.c', 'options/process.c',
   'options/options_address.c', 'options/options_render.c', 'options/stop.c', 'options/writing.c', include_directories: root,
   implicit_include_directories: false, dependencies: [error_dep, errand_dep, service_dep, acceptor_dep, cyaml_dep])
 options_dep = declare_dependency(link_with: options_lib, dependencies: [error_dep, service_dep, cyaml_dep])

@@ -200,7 +200,7 @@ static bool is_blank(const char *line, size_t size)
 {
 	while (size > 0 && isspace((unsigned char)line[size - 1]))
 		size--;
-	return size == 0;
+	return size == record_json_mark_size(line, size);
 }
 
 static void skip_blanks(struct lines *lines)

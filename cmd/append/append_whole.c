@@ -16,7 +16,8 @@ static int add_line(const char *line, size_t size, const struct append_lines_opt
 {
 	if (!options->json)
 		return service_builder_add(builder, line, size, options->attributes);
-	if (strspn(line, " \t\r\n") >= size)
+	const size_t mark = record_json_mark_size(line, size);
+	if (strspn(line + mark, " \t\r\n") >= size - mark)
 		return 0;
 	return record_json_read_line(RECORD_JSON_LENIENT, line, size, builder, cause);
 }
@@ -48,6 +49,8 @@ static int add_lines(const struct input *input, const char *data, size_t size,
 		}
 		at = end;
 	}
+	if (builder->has_relative_time)
+		clog_say(&(struct clog_error){.text = "--id cannot protect this append: " SERVICE_ID_RELATIVE});
 	return builder->batch.count > 0 ? CLOG_OK : clog_fail(err, -EINVAL, APPEND_WHOLE_EMPTY, input->name);
 }
 

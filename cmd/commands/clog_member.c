@@ -1,5 +1,7 @@
 /* The members, by the files of a mount, or by a server (members_text.c). */
 #include "cmd/commands/members_text.h"
+
+#include "base/error/advice.h"
 #include "cmd/tool/clog.h"
 #include "cmd/tool/output.h"
 #include "cmd/tool/report.h"
@@ -149,6 +151,19 @@ static int list(const struct words *words, struct clog_error *err)
 
 /* ---- Change ---- */
 
+/* Tells the two causes of MEMBER_NEEDED apart. */
+static void advise_needed(const char *mount, const char *member, struct clog_error *err)
+{
+	char path[PATH_MAX];
+	struct members_text table = {0};
+	bool has_other_voter = false;
+	if (path_of(path, mount, "", "", NULL) != 0 || read_members(&table, path, NULL) != 0)
+		return;
+	for (size_t i = 0; i < table.count; i++)
+		has_other_voter |= strcmp(table.rows[i][0], member) != 0 && strcmp(table.rows[i][2], "voter") == 0;
+	clog_error_advise(err, err->code, service_explain_needed(has_other_voter));
+}
+
 /* What an errno of the mount means for a change of the members. */
 static int explain(int code, const char *member, const char *path, const struct service_command *command,
                    struct clog_error *err)
@@ -202,6 +217,8 @@ static int change(const struct words *words, const char *member, const char *rol
 	const int status = words->mount == NULL ? members_text_change(words->target, member, role, err)
 	                   : role == NULL       ? remove_member(words, member, err)
 	                                        : write_role(words, member, role, err);
+	if (status == CLOG_FAILED && words->mount != NULL && err->refusal == REFUSAL_MEMBER_NEEDED)
+		advise_needed(words->mount, member, err);
 	if (status == CLOG_OK)
 		report_member(member, role);
 	return status;

@@ -28,6 +28,8 @@ static const char *const log_keys[] = {"first",       "next",  "bytes", "compact
 #define LOG_KEYS (sizeof log_keys / sizeof log_keys[0])
 #define COMMON_LOG_KEYS 3u /* the first ones; the others are about compaction */
 
+#define IDS_FILLING "%" PRIu64 " of at most %" PRIu64 "; beyond that, appends with new ids are refused"
+
 static const char *name_of(const struct service_member *members, size_t count, uint64_t id)
 {
 	for (size_t i = 0; i < count; i++)
@@ -68,6 +70,23 @@ static int print_caveats(const char *lines, struct clog_error *err)
 	return status;
 }
 
+static bool are_ids_filling(const struct service_state *state)
+{
+	return state->id_max != 0 && state->id_count >= state->id_max / 2;
+}
+
+/* These too are only for people. */
+static int print_limits(const struct service_state *state, struct clog_error *err)
+{
+	int status = CLOG_OK;
+	if (state->memory_limit != 0 && output_is_for_people())
+		status = output_print(err, "memory   %" PRIu64 " MiB of %" PRIu64 " MiB\n", state->memory_size >> 20,
+		                      state->memory_limit >> 20);
+	if (status == CLOG_OK && are_ids_filling(state) && output_is_for_people())
+		status = output_print(err, "ids      " IDS_FILLING "\n", state->id_count, state->id_max);
+	return status;
+}
+
 static int print_ends(const struct service_log *log, bool withheld, struct clog_error *err)
 {
 	if (withheld)
@@ -82,6 +101,14 @@ static void add_figure(struct json_out *json, const char *key, uint64_t value, b
 		json_out_number(json, key, value);
 	else
 		json_out_null(json, key);
+}
+
+static void add_limits(struct json_out *json, const struct service_state *state)
+{
+	add_figure(json, "memory_bytes", state->memory_size, state->memory_limit != 0);
+	add_figure(json, "memory_limit_bytes", state->memory_limit, state->memory_limit != 0);
+	add_figure(json, "ids", state->id_count, state->id_max != 0);
+	add_figure(json, "ids_max", state->id_max, state->id_max != 0);
 }
 
 static void add_compaction(struct json_out *json, const struct service_log *log, bool withheld)
@@ -127,6 +154,7 @@ static int print(struct remote *remote, const char *caveats, bool json, struct c
 		add_figure(&all, "level", state.level, state.level != 0);
 		json_line_optional(&all, "level_text", outlook);
 		json_line_lines(&all, "mount_caveats", caveats);
+		add_limits(&all, &state);
 		add_compaction(&all, &log, withheld);
 		reader_notes_json(&all, client_reader_notes(remote->clients[0]));
 		return json_line_finish(&all, err) == CLOG_OK ? output_flush(err) : CLOG_FAILED;
@@ -140,6 +168,8 @@ static int print(struct remote *remote, const char *caveats, bool json, struct c
 		                      state.commit, health.text);
 	if (status == CLOG_OK)
 		status = print_compaction(&log, err);
+	if (status == CLOG_OK)
+		status = print_limits(&state, err);
 	if (status == CLOG_OK)
 		status = print_caveats(caveats, err);
 	if (status == CLOG_OK)
@@ -179,6 +209,8 @@ static int print_with_caveats(struct remote *remote, bool json, struct clog_erro
 	if (!json && !output_is_for_people()) {
 		mount_caveats_warn(remote, state.level);
 		warn_of_backlog(client_mount_caveats(remote->clients[0]));
+		if (are_ids_filling(&state))
+			(void)fprintf(stderr, "clog: append ids: " IDS_FILLING "\n", state.id_count, state.id_max);
 	}
 	return status;
 }

@@ -1,5 +1,6 @@
 #include "cmd/commands/members_text.h"
 
+#include "base/error/advice.h"
 #include "base/error/error.h"
 #include "cmd/tool/clog.h"
 #include "cmd/tool/json_line.h"
@@ -154,6 +155,7 @@ bool members_text_explain(struct service *service, const struct service_command 
 		clog_error_wrap(err, &cause, "%s: %s", name, cause.text);
 	else
 		return false;
+	clog_error_advise(err, status, service_explain_advice(service, command, err));
 	return true;
 }
 

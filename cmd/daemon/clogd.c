@@ -241,7 +241,7 @@ static int open_loop(struct clogd *clogd, struct clog_error *err)
 	clogd->wake.data = clogd;
 	clogd->places.changed = take_change_of_places;
 	clogd->places.arg = clogd;
-	memory_watch(&clogd->loop, &clogd->memory);
+	memory_watch(&clogd->loop, &clogd->memory, &clogd->options);
 	uv_timer_init(&clogd->loop, &clogd->files);
 	clogd->files.data = clogd;
 	notify_init(&clogd->notify, &clogd->loop);

@@ -2,6 +2,7 @@
 
 #include "base/auth/auth.h"
 #include "base/observe/observe.h"
+#include "base/pool/ceiling.h"
 #include "cmd/options/commit.h"
 #include "cmd/options/options.h"
 #include "service/readers/readers.h"
@@ -53,6 +54,10 @@ static void write_member(struct service *service, FILE *stream)
 	              "filesystem  %s\nprocessors  %ld\nuser        %u\n",
 	              told->name, commit_name, health.text, system.sysname, system.release, system.machine, filesystem,
 	              sysconf(_SC_NPROCESSORS_ONLN), (unsigned)geteuid());
+	if (ceiling_limit() == 0)
+		(void)fputs("memory      no limit\n", stream);
+	else
+		(void)fprintf(stream, "memory      %zu MiB of %zu MiB\n", ceiling_used() >> 20, ceiling_limit() >> 20);
 }
 
 static void write_options(FILE *stream)

@@ -56,6 +56,7 @@ struct config {
 	char owner[CONFIG_OWNER_SIZE];
 	char mode[CONFIG_MODE_SIZE];
 	char append_timeout[CONFIG_NAME_SIZE];
+	char memory[CONFIG_NAME_SIZE];
 	char long_lines[CONFIG_NAME_SIZE];
 	char level[CONFIG_NAME_SIZE];
 };

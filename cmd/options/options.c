@@ -1,6 +1,7 @@
 #include "cmd/options/options.h"
 
 #include "base/error/error.h"
+#include "base/pool/ceiling.h"
 #include "base/parse/parse.h"
 #include "cmd/options/guess.h"
 #include "cmd/options/owner.h"
@@ -21,7 +22,7 @@
 enum key { DATA, MOUNT, NAME, PEER, ADVERTISE, JOIN, TLS, TLS_MIN, GRPC, HTTP, HTTP_NAME, JWT_KEYS, JWT_ISSUER, JWT_AUDIENCE,
 	JWT_ANY_AUDIENCE, TRACE, TRACE_SAMPLE, BOOTSTRAP, GUARD, ALLOW_OTHER, OWNER, MODE, APPEND_TIMEOUT, LONG_LINES, INOTIFY,
 	STALE_KEYS, KAFKA, KAFKA_ADVERTISE, KAFKA_PARTITIONS, KAFKA_RETENTION, KAFKA_AUTO_CREATE, PLAINTEXT_FROM, LEVEL,
-	CONFIG, KEY_COUNT };
+	MEMORY, CONFIG, KEY_COUNT };
 /* clang-format on */
 enum { HELP = KEY_COUNT, VERSION, CHECK, RELOAD, BACKGROUND, OPTION_COUNT };
 
@@ -67,6 +68,7 @@ static const size_t places[KEY_COUNT] = {
 	PLACE(KAFKA_RETENTION, kafka_retention),
 	PLACE(PLAINTEXT_FROM, plaintext_from),
 	PLACE(LEVEL, level),
+	PLACE(MEMORY, memory),
 };
 
 /* The texts that one source gives; NULL where it gives none. The last of MOUNT's is among the texts, too. */
@@ -117,6 +119,19 @@ static unsigned number_of(const char *text, unsigned max)
 {
 	uint64_t number;
 	return parse_decimal(text, strlen(text), max, &number) ? (unsigned)number : 0;
+}
+
+static int memory_of(const char *text, const char *label, size_t *size, struct clog_error *err)
+{
+	struct clog_error cause;
+	uint64_t bytes = 0;
+	const bool is_none = strcmp(text, "none") == 0;
+	if (!is_none && service_parse_bytes(text, strlen(text), &bytes, &cause) != 0)
+		return clog_error_set(err, -EINVAL, "%s must be a size or 'none': %s", label, cause.text);
+	if (!is_none && bytes < CEILING_LIMIT_MIN)
+		return clog_error_set(err, -EINVAL, "%s must be at least 64MiB or 'none', not '%s'", label, text);
+	*size = bytes < SIZE_MAX / 2 ? (size_t)bytes : 0;
+	return 0;
 }
 
 static int retention_of(const char *text, const char *label, struct service_retention *limits, struct clog_error *err)
@@ -179,6 +194,8 @@ static int check(enum key key, const char *text, const char *label, struct clog_
 	bool split;
 	if (key == APPEND_TIMEOUT)
 		return writing_parse_timeout(text, label, &timeout_ms, err);
+	if (key == MEMORY)
+		return memory_of(text, label, &(size_t){0}, err);
 	if (key == LONG_LINES)
 		return writing_parse_long_lines(text, label, &split, err);
 	const size_t size = key == JWT_AUDIENCE || key == JWT_ISSUER ? CONFIG_AUDIENCE_SIZE : CONFIG_PATH_SIZE;
@@ -308,7 +325,7 @@ static int take_file(struct source *source, struct config *config, const char *p
 	/* clang-format off */
 	static const enum key checked[] = {NAME, PEER, ADVERTISE, JOIN, TLS_MIN, GRPC, HTTP, HTTP_NAME, OWNER, MODE,
 		APPEND_TIMEOUT, LONG_LINES, KAFKA, KAFKA_ADVERTISE, KAFKA_PARTITIONS, KAFKA_RETENTION, PLAINTEXT_FROM,
-		LEVEL};
+		LEVEL, MEMORY};
 	/* clang-format on */
 	for (size_t i = 0; i < sizeof checked / sizeof checked[0]; i++) {
 		char label[CLOG_ERROR_TEXT_SIZE];
@@ -390,6 +407,9 @@ static void fill(struct options *options, const char *const texts[KEY_COUNT])
 	options->append_timeout = texts[APPEND_TIMEOUT];
 	if (texts[APPEND_TIMEOUT] != NULL)
 		writing_parse_timeout(texts[APPEND_TIMEOUT], "", &options->append_timeout_ms, NULL);
+	options->memory = texts[MEMORY];
+	if (texts[MEMORY] != NULL)
+		memory_of(texts[MEMORY], "", &options->memory_size, NULL);
 	if (texts[LONG_LINES] != NULL)
 		writing_parse_long_lines(texts[LONG_LINES], "", &options->split_long_lines, NULL);
 }

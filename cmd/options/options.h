@@ -60,6 +60,8 @@ struct options {
 	mode_t mode;
 	const char *append_timeout; /* NULL: not told, and the next is 0 */
 	uint64_t append_timeout_ms;
+	const char *memory; /* NULL: not told */
+	size_t memory_size; /* its bytes; 0: no limit */
 	bool split_long_lines;
 	bool without_inotify;
 	bool stale_keys;

@@ -29,7 +29,7 @@ const char options_help[] =
 	"  Kafka    --kafka-advertise --kafka-auto-create --kafka-partitions --kafka-retention\n"
 	"  access   --http-name --plaintext-from --tls-min\n"
 	"           --jwt-any-audience --jwt-audience --jwt-issuer --jwt-keys\n"
-	"  other    --level --trace --trace-sample\n"
+	"  other    --level --memory --trace --trace-sample\n"
 	"\n"
 	"Settings can also come from the environment: CLOG_TLS_MIN for --tls-min, and so on.\n"
 	"Exit status: 0 after a clean stop (SIGTERM or SIGINT), 1 on failure, 2 for invalid options.\n"

@@ -74,8 +74,7 @@ char *options_render(const struct options *options)
 	write_text(stream, "jwt-keys", options->jwt_keys);
 	write_text(stream, "jwt-issuer", options->jwt_issuer);
 	write_text(stream, "jwt-audience", options->jwt_audience);
-	if (options->jwt_any_audience)
-		fputs("jwt-any-audience: yes\n", stream);
+	fputs(options->jwt_any_audience ? "jwt-any-audience: yes\n" : "", stream);
 	write_text(stream, "trace", options->trace);
 	write_text(stream, "trace-sample", options->trace_sample);
 	fputs(options->bootstrap ? "bootstrap: yes\n" : "", stream);
@@ -86,6 +85,7 @@ char *options_render(const struct options *options)
 	write_text(stream, "owner", options->owner);
 	/* Write 0420 with four digits, because 420 in a file would be taken for the decimal form of 0644. */
 	fprintf(stream, options->mode == 0420 ? "mode: %04o\n" : "mode: %03o\n", (unsigned)options->mode);
+	write_text(stream, "memory", options->memory);
 	write_text(stream, "append-timeout", options->append_timeout);
 	write_text(stream, "long-lines", options->split_long_lines ? "split" : NULL);
 	fputs(options->without_inotify ? "inotify: no\n" : "", stream);

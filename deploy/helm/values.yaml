@@ -10,7 +10,7 @@ storage:
   className: ""       # empty means the default storage class
 resources:
   requests: {cpu: 500m, memory: 512Mi}
-  limits: {memory: 1536Mi}
+  limits: {memory: 2048Mi}
 jwt:                  # accept JSON Web Tokens
   keysConfigMap: ""   # a ConfigMap with the issuer's public keys, as NAME.jwks or KID.pem
   issuer: ""

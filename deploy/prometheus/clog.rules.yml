@@ -289,6 +289,16 @@ groups:
             The event `limit_reached` names the limit and the principal that uses the most of it.
           manual: docs/operate/monitoring.md#limits
 
+      - alert: ClogIdsFill
+        expr: max by (cluster) (clog_ids) > 0.8 * min by (cluster) (clog_ids_max)
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "The window has {{ $value | humanize }} append ids, which is near their limit"
+          description: >-
+            At the limit, appends with new ids are refused. Send more records with each id, or shorten the window.
+          manual: docs/operate/monitoring.md#limits
+
       - alert: ClogKafkaBrokerUnusable
         expr: increase(clog_events_total{event="kafka_broker_unusable"}[10m]) > 0
         for: 15m

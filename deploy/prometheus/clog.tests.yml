@@ -338,6 +338,19 @@ tests:
         exp_samples:
           - {labels: '{alertname="ClogLimitReached", pool="takes"}', value: 1}
 
+  - name: the ids near the limit of the member with the least memory
+    interval: 10s
+    input_series:
+      - {series: 'clog_ids{cluster="c", instance="n1"}', values: 700x12 900x12}
+      - {series: 'clog_ids_max{cluster="c", instance="n1"}', values: 8000000x25}
+      - {series: 'clog_ids_max{cluster="c", instance="n2"}', values: 1000x25}
+    promql_expr_test:
+      - {expr: ALERTS, eval_time: 2m, exp_samples: []}
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 4m
+        exp_samples:
+          - {labels: '{alertname="ClogIdsFill"}', value: 1}
+
   - name: a member stalls, one cannot repair itself, one copies for long, and a fourth sees that
     interval: 10s
     input_series:

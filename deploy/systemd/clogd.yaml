@@ -31,6 +31,9 @@ mode: 660
 # The level of a new cluster, if members of an older version must be able to join it. Default: the highest.
 #level: 4
 
+# The memory within which clogd stays. Default: the limit of its cgroup, which the unit's MemoryMax= sets.
+#memory: 2GiB
+
 # The folder that contains ca.pem, cert.pem and key.pem. Without it, clogd listens only on loopback by default.
 #tls: /etc/clog
 #tls-min: 1.3

@@ -1,7 +1,7 @@
 cmd_test_lib = static_library('cmd_test', 'reading.c', include_directories: root,
   dependencies: [options_dep, dependency('cmocka')])
 
-foreach place : ['options/config', 'daemon/folders', 'options/options', 'options/options_file', 'options/owner']
+foreach place : ['options/config', 'daemon/cgroup', 'daemon/folders', 'options/options', 'options/options_file', 'options/owner']
   name = paths.name(place)
   test(name, executable(name + '_test', place + '_test.c', include_directories: root, link_with: cmd_test_lib,
     dependencies: [options_dep, test_allocation_dep, dependency('cmocka')]), suite: 'cmd')

@@ -80,7 +80,7 @@ spec:
               exec: {command: [sleep, "5"]}
           resources:
             requests: {cpu: 500m, memory: 512Mi}
-            limits: {memory: 1536Mi}
+            limits: {memory: 2048Mi}
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
