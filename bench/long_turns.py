@@ -6,6 +6,7 @@ The leader is a cluster of one, so no election can cut a load short. Each load c
 import base64
 import contextlib
 import functools
+import gzip
 import http.client
 import json
 import os
@@ -240,6 +241,73 @@ def removing_keys(site: Site) -> Iterator[Callable[[], None]]:
     yield work
 
 
+# ---- Single large requests, and hang-ups ----
+
+def kafka_request(key: int, version: int, body: bytes) -> bytes:
+    """With its size and header."""
+    return struct.pack(">ihhih", len(body) + 10, key, version, 1, -1) + body
+
+
+def produce_request(values: list[bytes]) -> bytes:
+    """One batch in gzip, for `log`."""
+    def varint(number: int) -> bytes:
+        digits = [number << 1 >> shift & 127 for shift in range(0, max((number << 1).bit_length(), 1), 7)]
+        return bytes(digit | 128 for digit in digits[:-1]) + bytes(digits[-1:])
+    bodies = (b"\0\0\0\1" + varint(len(value)) + value + b"\0" for value in values)
+    checked = (struct.pack(">hiqqqhii", 1, len(values) - 1, -1, -1, -1, -1, -1, len(values)) +
+               gzip.compress(b"".join(varint(len(body)) + body for body in bodies), 1))
+    table, crc = list(range(256)), 0xffffffff
+    for _ in range(8):
+        table = [entry >> 1 ^ 0x82f63b78 * (entry & 1) for entry in table]
+    for byte in checked:
+        crc = table[(crc ^ byte) & 255] ^ crc >> 8
+    batch = struct.pack(">qiibI", 0, len(checked) + 9, -1, 2, crc ^ 0xffffffff) + checked
+    return kafka_request(0, 3, struct.pack(">hhiih3siii", -1, -1, 30000, 1, 3, b"log", 1, 0, len(batch)) + batch)
+
+
+def large_batch(size: int, site: Site) -> contextlib.AbstractContextManager[Callable[[], None]]:
+    """15 MB, in records of that size."""
+    def check(link: ssl.SSLSocket) -> None:
+        if (code := struct.unpack_from(">h", link.recv(4096), 25)[0]) != 0:
+            raise ValueError(f"the batch was refused with the code {code}")
+    dice = random.Random(1)
+    values = [dice.randbytes(size // 2).hex().encode() for _ in range(site.scaled(15_000_000 // (size + 12)))]
+    return together(site, "kafka", 1, produce_request(values), check)
+
+
+def long_string(site: Site) -> contextlib.AbstractContextManager[Callable[[], None]]:
+    """It is too long for a record, which shows only once it is parsed."""
+    request = http_request("POST /v1/records", b'["%s"]' % (b"A" * 12_000_000), "Content-Type: application/json")
+    return together(site, "http", 1, request, functools.partial(http_answer, status=413))
+
+
+@contextlib.contextmanager
+def hang_ups(interface: str, site: Site) -> Iterator[Callable[[], None]]:
+    """Each client asks for a log of 100 MB, and leaves after its first megabyte."""
+    def frame(kind: int, flags: int, stream: int, payload: bytes) -> bytes:
+        return len(payload).to_bytes(3, "big") + struct.pack(">BBI", kind, flags, stream) + payload
+
+    def work() -> None:
+        for _ in range(site.scaled(200)):
+            with connected(site, interface, 1) as (link,), link.makefile("rb") as file:
+                link.sendall(requests[interface])
+                if len(file.read(1 << 20)) < 1 << 20:
+                    raise ValueError("an answer has ended early")
+    first = int(read(site.path("next")))
+    shell(f"yes $(printf %099d 0) | head -n {max(site.scaled(1_000_000), 100_000)} >> {site.path('lines')}")
+    offset = bytes(first >> shift & 127 | 128 * (shift < 35) for shift in range(0, 42, 7))
+    fields = {":method": "POST", ":scheme": "https", ":path": "/log.v1.Log/ConsumeStream", ":authority": "clog",
+              "content-type": "application/grpc", "te": "trailers"}
+    headers = b"".join(bytes([0, len(name), *name.encode(), len(text), *text.encode()])
+                       for name, text in fields.items())
+    fetch = struct.pack(">iiiibih3siiqi", -1, 0, 1, 1 << 21, 0, 1, 3, b"log", 1, 0, first, 1 << 21)
+    requests = {"http": http_request(f"GET /v1/tail?from={first}"), "kafka": kafka_request(1, 4, fetch) * 50,
+                "grpc": b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n" + frame(4, 0, 0, struct.pack(">HI", 4, 1 << 30)) +
+                frame(8, 0, 0, struct.pack(">I", 1 << 30)) + frame(1, 4, 1, headers) +
+                frame(0, 1, 1, b"\0\0\0\0\7\x08" + offset)}
+    yield work
+
+
 # ---- Loads that grow with the number of logs ----
 
 def grow(site: Site, count: int) -> None:
@@ -303,6 +371,11 @@ def rows() -> Iterator[Row]:
         ("jwt", "1,000 clients append with an ES256 token", jwt_appends),
         ("tails", "100 tails resume", tails),
         ("batches", "20 batches of 2 MiB of NDJSON arrive", batches),
+        ("gzip", "15 MB of Kafka's records of 1 KB arrive in gzip", bind(large_batch, 1000)),
+        ("gzip-tiny", "the same with records of 10 bytes", bind(large_batch, 10)),
+        ("string", "a JSON string of 12 MB arrives", long_string),
+        *((f"hang-up-{name}", f"200 readers of {name} hang up", bind(hang_ups, name))
+          for name in ("http", "grpc", "kafka")),
         ("followers", "1,000 tails follow the log of an append", bind(followed, True)),
         ("waiters", "1,000 tails wait on other logs than that of an append", bind(followed, False)),
         ("topics-3000", "100 clients of Kafka list 3,000 topics", bind(topics, 100, 3000, 0)),

@@ -59,6 +59,7 @@ LIMITS = {
         "mounts": "CONFIG_MOUNTS_MAX",
         "writes waiting": "WAIT_WRITES_MAX WAIT_WRITES_SIZE_MAX WAIT_WRITES_SIZE_MAX*WAIT_OUTAGE_FACTOR FS_DEADLINE_MS",
         "lines queued": "BUFFERED_WINDOW_SIZE BUFFERED_POOL_SIZE",
+        "unfinished lines": "POOLS_PIECES_SIZE",
         "open files": "KEEP_FILES_MAX",
         "open `stream`": "STREAM_OPENS_MAX",
         "open `take`": "JOB_SLOTS_MAX",
@@ -146,7 +147,10 @@ SENTENCES = {
     "the pause ends after {} s": "FS_DEADLINE_MS/1000",
     "accepts {:,} connections": "HTTP_CONNECTIONS_MAX RPC_CONNECTIONS_MAX KAFKA_CONNECTIONS_MAX",
     "the clients get {} ms together": "TURN_NS/10**6",
-    "at most {} % of its time": "TURN_PERCENT",
+    "for at most {} µs": "TURN_YIELD_NS/1000",
+    "an eighth of the limit, but at least {} MiB": "CEILING_BAND_SIZE/2**20",
+    "requests of up to {} KiB": "CEILING_SMALL_SIZE/2**10",
+    "more than {} connections": "ACCEPTOR_SPARED",
     # Indexes and their reserve, paused passes, an estimate, and a scan's keys, slots and marks.
     "compacted logs, up to {} MiB": "(SERVICE_KEYS_SIZE_MAX+INDEX_RESERVE_SIZE+PASS_PAUSED_SIZE_MAX+"
                                     "ESTIMATE_TABLE_SIZE_MAX+NEWEST_ROWS_SIZE_MAX+NEWEST_KEYS_MAX*8+"
@@ -179,6 +183,7 @@ MEMORY = {
         "writes in a mount": "WAIT_WRITES_SIZE_MAX",
         "requests that wait for a late commit or a restart": "WAIT_PARKED_SIZE_MAX",
         "lines in buffered, with their reserve": "BUFFERED_POOL_SIZE*37/32",
+        "unfinished lines, with their reserve": "POOLS_PIECES_SIZE*37/32",
     },
     "answers and reads": {
         "answers with records for network clients": "SERVICE_ANSWERS_SIZE",
@@ -260,6 +265,11 @@ class Limits(unittest.TestCase):
         self.assertEqual({row: int(size) for row, size in rows("limits", "Memory")}, parts)
         total = sum(parts.values()) + parts["entries in transit, per follower"]  # there are two followers
         self.assertTrue(f"add up to {total:,} MiB" in self.text, f"expected {total}")
+        bands = 2048 // value("CEILING_MARGIN_PARTS") + 2048 // value("CEILING_RESERVE_PARTS")
+        self.assertLessEqual(total, 2048 - bands)
+        self.assertIn("| memory | 2 GiB", sources("docs/operate/sizing.md"))
+        for manifest in "deploy/helm/values.yaml", "deploy/kubernetes/base/statefulset.yaml":
+            self.assertIn("limits: {memory: 2048Mi}", sources(manifest))
 
 
 if __name__ == "__main__":

@@ -74,6 +74,8 @@ folders = {
   },
   'daemon': {
     'fair_turns': 240,
+    'hang_ups': 240,
+    'large_requests': 120,
     'limits': 120,
     'listeners': 120,
     'loop_calls': 240,
@@ -81,6 +83,8 @@ folders = {
     'member_pools': 180,
     'memory': 180,
     'memory_full': 240,
+    'memory_small': 300,
+    'memory_tables': 240,
     'server_mistakes': 120,
     'notify': 120,
     'plain_user': 120,
@@ -265,14 +269,14 @@ endforeach
 quick = ['first_use', 'lines', 'quorum', 'restart', 'full_disk', 'mount_workers', 'access', 'backup', 'clog_logs', 'grpc_logs',
   'http_curl', 'kafka_clients', 'random_calls', 'mount_mistakes']
 slow = ['refusals', 'kafka_failover', 'dashboard', 'dashboard_queues', 'dashboard_views', 'dashboard_waiting',
-  'hostile_peers', 'slow_links', 'memory_full', 'handover_state', 'backup_gaps', 'browser',
+  'hostile_peers', 'slow_links', 'memory_full', 'memory_tables', 'handover_state', 'backup_gaps', 'browser',
   'grpc_cpp', 'compaction_disks']
 longest = ['kill_under_load', 'full_disk', 'compaction_disks', 'mount_locks', 'key_outages', 'dashboard', 'backup_gaps',
   'hostile_peers'] # they begin early
 # These begin first, since later they would have to wait for all that run.
 alone = ['trips', # each step waits until all its processes sleep, which takes long beside other tests
   'fleet', # its 2,000 writers have the lowest priority, and would time out while other tests take the processors
-  'memory_full'] # a member must serve 7,000 connections within the deadline of an append
+  'memory_full', 'memory_small'] # a member must serve 7,000 connections within the deadline of an append
 # Keys, locks and jobs. clogd is the unit's user in these (lib/caller_setting.py), and root in the others.
 callers = ['callers', 'mount_warnings', 'replacing', 'shell_habits', 'unseen_callers',
   'client_keys', 'http_keys', 'key_outages', 'key_requests', 'key_safety', 'key_versions', 'keys_closes', 'mount_keys', 'watched_keys',

@@ -3,6 +3,7 @@
 import base64
 import ctypes
 import errno
+import http.client
 import http.server
 import json
 import os
@@ -186,7 +187,6 @@ class Alone(OnceTest):
     def test_bad_ids_and_combinations_are_refused(self):
         self.assertEqual([way("i" * 255, b"x")[0] for way in (self.by_http, self.by_grpc, self.by_clog)], [0, 0, 0])
         for name in "", "i" * 256:
-            self.assertEqual(self.post("records", b"x", Idempotency_Key=name).status, 400)
             self.append("--id", name, feed=b"x", status=2)
             self.assertIn("1 to 255 bytes", self.complaint)
         for fields in {"id": b"i" * 256}, {"id": b"a", "expected_offset": 1}, {"id": b"a", "locks": [7]}:
@@ -197,6 +197,72 @@ class Alone(OnceTest):
         answer = self.post("records", b"y", Idempotency_Key="a", Clog_Expected_Offset="1")
         self.assertEqual((answer.status, answer.headers.get("clog-id-window"), self.stream()), (201, None, b"xy"))
         self.assertIn("was ignored", answer.headers["clog-warning"])
+
+    def raw_post(self, headers, body=b"x\n", kind="text/plain", meanwhile=lambda: None):
+        """The answer's status and headers. `meanwhile` runs once the member has the request's headers."""
+        with Door(self.host(1) + ":7480").socket() as wire, wire.makefile("rb") as answer:
+            wire.sendall(f"POST /v1/logs/cfg/lines HTTP/1.1\r\nHost: {self.host(1)}\r\nExpect: 100-continue\r\n"
+                         f"Content-Type: {kind}\r\nContent-Length: {len(body)}\r\n{headers}\r\n\r\n".encode())
+            self.assertEqual(answer.readline() + answer.readline(), b"HTTP/1.1 100 Continue\r\n\r\n")
+            meanwhile()
+            wire.sendall(body)
+            return int(answer.readline().split()[1]), http.client.parse_headers(answer)
+
+    def assert_unprotected(self, answer, warning):
+        self.assertEqual((answer[0], answer[1]["clog-id-window"]), (201, None))
+        self.assertIn(warning, answer[1]["clog-warning"])
+
+    def test_every_form_of_the_header_appends(self):
+        long = "Idempotency-Key: " + "i" * 5000
+        for headers in long + "a", long + "b", 'Idempotency-Key: c\r\nidempotency-key: "c"':
+            answers = [self.raw_post(headers) for _ in range(2)]
+            self.assertEqual([(status, fields["clog-repeated"], fields["clog-warning"]) for status, fields in answers],
+                             [(201, None, None), (201, "true", None)])
+        for value, warning in ("", "empty"), ('""', "empty"), ("d\r\nIdempotency-Key: e", "two different"):
+            self.assert_unprotected(self.raw_post("Idempotency-Key: " + value), warning)
+        self.assertEqual(self.stream(), b"x\n" * 6)
+
+    def test_http_appends_while_ids_are_being_turned_off(self):
+        body = b'[{"a":\n   1},\n{"b":\n  [2]}]'
+        self.assert_unprotected(self.raw_post("Idempotency-Key: a", body, "application/json",
+                                              lambda: self.clog("ids", "off")), OFF)
+        self.assertEqual(self.stream(), b'{"a":1}\n{"b":[2]}\n')
+
+    def test_http_appends_at_the_limit_of_logs(self):
+        def create(first):
+            for number in range(first, 10_000, 16):
+                users.outcome(os.mkdir, self.member.path(f"l{number}"))
+        together(*(lambda first=first: create(first) for first in range(16)))
+        self.assert_unprotected(self.raw_post("Idempotency-Key: a"), "too many logs")
+        self.assertEqual(self.stream(), b"x\n")
+
+    def test_a_relative_time_gets_a_warning(self):
+        relative = "now", "1h", "09:00"
+        for time in *relative, "2027-01-01T09:00Z", "1797584400":
+            warns = time in relative
+            line = json.dumps({"value": "eA==", "producer_time": time}).encode()
+            answers = (self.post("records", b"x", Idempotency_Key=time, Clog_Producer_Time=time),
+                       self.post("records", line, kind="application/x-ndjson", Idempotency_Key=time))
+            self.append("--json", "--id", time, feed=line)
+            said = [answer.headers.get("clog-warning", "") for answer in answers] + [self.complaint]
+            self.assertEqual(["time is relative" in text for text in said], [warns] * 3, time)
+            self.assertEqual(["clog-id-window" in answer.headers for answer in answers], [not warns] * 2)
+        self.assertNotIn("clog-warning", self.post("records", b"x", Clog_Producer_Time="now").headers)
+
+    def test_a_file_with_a_hole_is_appended_whole_or_fails(self):
+        self.shell("printf %04096d 1 > page; truncate -s 64K hole; cp page end; truncate -s 64K end; "
+                   "dd if=page of=start bs=4K seek=4 status=none; cp start middle; "
+                   "dd if=page of=middle conv=notrunc status=none")
+        for name in "hole", "start", "end", "middle":
+            self.shell(f"cp --sparse=always {name} mnt/cfg/once/{name}", status=1)
+            self.assertIn("dd bs=1M", read(self.member.path("status/errors")).decode().splitlines()[-1])
+            self.shell(f"dd bs=1M status=none if={name} of=mnt/cfg/once/{name}; "
+                       f"cmp {name} mnt/cfg/records/$(($(cat mnt/cfg/next) - 1))")
+        with open(self.member.path("cfg/once/sized"), "wb", buffering=0) as file:
+            file.truncate(3)
+            file.write(b"tea")
+            file.truncate(3)
+        self.assertEqual(self.stream()[-3:], b"tea")
 
     def test_the_file_takes_one_write_also_over_a_hand_over(self):
         self.shell("head -c 1000000 /dev/urandom > order; for _ in 1 2; do cp order mnt/cfg/once/a; done; "

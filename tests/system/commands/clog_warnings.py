@@ -29,6 +29,22 @@ class Warnings(AllInterfacesTest):
         self.clog(*shlex.split(warning.split("run 'clog ")[1].split("'")[0]))
         self.assertEqual(self.clog("read", "--reader", "mail/workers", "--exec", "cat"), b"2\n3\n")
 
+    def test_the_advice_at_a_cap_names_the_log(self):
+        self.said("clog log create web && clog retain web --cap 1KiB && head -c 1024 /dev/zero | clog append --log web")
+        self.assertIn("'clog retain web --cap SIZE'", self.said("echo x | clog append --log web", status=1))
+
+    def test_the_last_voter_gets_its_own_advice(self):
+        advice = "it is the last voter"
+        for command in "clog member role n1 spare", "CLOG_SERVER= clog member remove n1 --mount mnt":
+            self.assertIn(advice, self.said(command, status=1))
+        self.assertIn(advice, self.said("rmdir mnt/cluster/n1 2> /dev/null; cat mnt/status/errors >&2"))
+
+    def test_a_byte_order_mark_before_json_is_no_mistake(self):
+        for option in "", "--id a":
+            self.assertEqual(self.said(f"""printf '\\357\\273\\277%s\\r\\n' '' '"eA=="' '"eQ=="' |
+                                           clog append --json {option}"""), "")
+        self.assertEqual(self.shell("cat mnt/log/stream"), b"xyxy")
+
     def test_printing_to_a_pipe(self):
         self.said("clog reader create log/r; seq 200000 >> mnt/log/lines")
         self.assertEqual(self.said("clog read --reader log/r -n 1 | cat"), "")

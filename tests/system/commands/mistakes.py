@@ -91,7 +91,7 @@ topic show none | 1 | does not exist | clog topic list
 topic remove orders | 1 | not empty | deletes its records
 group show orders none | 1 | has no group | clog group list
 transfer n9 | 1 | no such member | clog member list
-member remove n1 | 1 | still needs | another voter
+member remove n1 | 1 | still needs | it is the last voter
 token revoke none | 1 | no such token | clog token list
 token create t --grant read | 1 | already exists | another name
 token create u --grant read --out token | 1 | already exists | another path

@@ -1,4 +1,4 @@
-"""With all its limits reached at once, a member stays within the memory that the Helm chart gives it.
+"""With all its limits reached at once, a member needs no refusal to stay within the memory of the Helm chart.
 
 TLS and full indexes take a minute to set up, so they need CLOG_THOROUGH=1. Otherwise the member must leave them room.
 """
@@ -21,11 +21,12 @@ from crowd import (GREETING, GRPC_PORT, HOST, HTTP_PORT, KAFKA_PORT, LARGE, LIST
 from effort import thorough
 from http_client import Door, client_context
 from kafka_raw import batch, produce_request, record
-from member import main
+from member import main, sanitized
 from wait import until
 
 VALUES = pathlib.Path(__file__).parents[3] / "deploy/helm/values.yaml"
 CONNECTIONS = 4096  # of each interface
+PEAK_MIB = 1536
 THOROUGH_MIB = 256  # what TLS and the indexes add
 CALLS = 8  # on each connection of gRPC: more than 24,576 in all
 
@@ -44,6 +45,9 @@ class Full(CrowdTest):
         super().setUp()
         if thorough():
             self.use_tls()
+        limit = re.search(r"limits: \{memory: (\d+Mi)\}", VALUES.read_text())
+        assert limit
+        self.member.options += ("--memory", "none" if sanitized() else limit[1] + "B")
         self.member.start()
         self.append_large(20)
 
@@ -98,9 +102,8 @@ class Full(CrowdTest):
             client.sendall(unfinished_call(1))
         self.tell("groups, bodies, calls and messages")
         self.append_and_read_at_once(kafka[70:], grpc[48:], http[16:])
-        limit = re.search(r"limits: \{memory: (\d+)Mi\}", VALUES.read_text())
-        assert limit
-        self.assert_peak(int(limit[1]) - (0 if thorough() else THOROUGH_MIB))
+        self.assert_peak(PEAK_MIB - (0 if thorough() else THOROUGH_MIB))
+        self.assertNotIn("pool=memory", self.member.told())
         self.disconnect()
         self.assert_same(Door(f"{HOST}:{HTTP_PORT}", self.tls, 60).get("/v1/records/7").body, large(7), "afterwards")
 
