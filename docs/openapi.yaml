@@ -1052,7 +1052,7 @@ components:
     Topic: {name: topic, in: path, required: true, schema: {type: string, maxLength: 255}}
     FirstRow: {name: from, in: query, schema: {$ref: "#/components/schemas/Number"}, description: "The index of the first topic, log, group or offset to return."}
     Rows: {name: limit, in: query, schema: {$ref: "#/components/schemas/Number"}, description: "The maximum number of topics, logs, groups or offsets to return."}
-    IdempotencyKey: {name: Idempotency-Key, in: header, schema: {type: string, minLength: 1}, description: "An id of up to 255 bytes. Within the cluster's window, a repeat of the request gets the first offset and appends nothing. See docs/reference/ids.md."}
+    IdempotencyKey: {name: Idempotency-Key, in: header, schema: {type: string, minLength: 1}, description: "An id. Within the cluster's window, a repeat of the request gets the first offset and appends nothing. See docs/reference/ids.md."}
     Force: {name: force, in: query, schema: {type: boolean}, description: Confirms that the topic's records are to be deleted.}
     Stale: {name: stale, in: query, schema: {type: boolean}, description: "The member answers from its own state, without asking the leader."}
     LogId: {name: id, in: query, schema: {$ref: "#/components/schemas/Number"}, description: The request fails with 410 unless the log has this id.}
