@@ -147,7 +147,7 @@ SENTENCES = {
     "the pause ends after {} s": "FS_DEADLINE_MS/1000",
     "accepts {:,} connections": "HTTP_CONNECTIONS_MAX RPC_CONNECTIONS_MAX KAFKA_CONNECTIONS_MAX",
     "the clients get {} ms together": "TURN_NS/10**6",
-    "for at most {} µs": "TURN_YIELD_NS/1000",
+    "follow each other within {} µs": "TURN_YIELD_NS/1000",
     "an eighth of the limit, but at least {} MiB": "CEILING_BAND_SIZE/2**20",
     "requests of up to {} KiB": "CEILING_SMALL_SIZE/2**10",
     "more than {} connections": "ACCEPTOR_SPARED",

@@ -19,8 +19,8 @@ PLAIN = set("""epoll_wait epoll_pwait epoll_ctl futex restart_syscall sched_yiel
     kill tgkill pidfd_open rt_sigaction rt_sigprocmask rt_sigreturn io_uring_enter eventfd2 memfd_create pipe2
     socket socketpair bind accept4 shutdown getsockopt setsockopt getsockname getpeername
     sendto sendmsg recvfrom recvmsg""".split())
-# Calls that are allowed only if their arguments match.
-CONDITIONAL = {"poll": r"\], \d+, 0\)", "ppoll": r"tv_sec=0, tv_nsec=0|eventpoll.*tv_sec=0,", "wait4": "WNOHANG",
+# Calls that are allowed only if their arguments match. ppoll is the background's pause, of under a millisecond.
+CONDITIONAL = {"poll": r"\], \d+, 0\)", "ppoll": r"tv_sec=0, tv_nsec=\d{1,6}\}", "wait4": "WNOHANG",
                "preadv2": "RWF_NOWAIT", "mmap": "MAP_ANONYMOUS", "clone": "CLONE_THREAD", "clone3": "CLONE_THREAD",
                "connect": r"AF_INET|EINPROGRESS"}
 # Calls that are allowed on FILES.
