@@ -282,6 +282,8 @@ static void on_getattr(fuse_req_t req, fuse_ino_t node, struct fuse_file_info *f
 static void on_setattr(fuse_req_t req, fuse_ino_t node, struct stat *attr, int set, struct fuse_file_info *file)
 {
 	const struct file_ops *const ops = node_ops(fs_of(req), node);
+	if (file != NULL)
+		raw_restore_file(fs_of(req));
 	if (!inotify_setattr(req, node) && is_in_turn(req) &&
 	    (file != NULL ? opener_allowed_to(req, node, file, true) : caller_may_change(req, node)) &&
 	    has(req, ops->setattr != NULL))

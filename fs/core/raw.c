@@ -26,6 +26,11 @@ void raw_serve(struct fs *fs, const struct fuse_buf *request)
 	fs->current.name = NULL;
 }
 
+void raw_restore_file(struct fs *fs)
+{
+	((struct fuse_setattr_in *)(head_of(fs) + 1))->valid |= FATTR_FH;
+}
+
 void raw_interrupt(struct fs *fs, uint64_t number)
 {
 	struct {

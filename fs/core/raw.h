@@ -6,6 +6,9 @@
 
 /* Passes a request to libfuse, and so to operations.c. During the call it is the request at hand. */
 void raw_serve(struct fs *fs, const struct fuse_buf *request);
+/* For a setattr at hand that came with an open file: libfuse erases that mark in the request. This puts it back, or a
+ * copy that is served later would truncate by name. */
+void raw_restore_file(struct fs *fs);
 /* Tells libfuse that the caller of the request with that number has had a signal. */
 void raw_interrupt(struct fs *fs, uint64_t number);
 

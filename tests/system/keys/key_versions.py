@@ -180,6 +180,17 @@ class Versions(member.MemberTest):
                 file.write(b"%d" % number)
             self.assertEqual(self.keys.get("a"), b"%d" % number)
 
+    def test_an_ftruncate_that_waits_for_a_late_commit_changes_only_its_own_file(self):
+        """The commits of b are late as in the test above. The newest file on the writer's node is a reader."""
+        self.spawn(["sleep", "infinity"])
+        again = f"/proc/self/fd/{self.open()}"
+        writer = self.open(again, os.O_RDWR)
+        self.open(again)
+        for size in range(50):
+            os.close(os.open(self.keys.path("b"), os.O_WRONLY | os.O_CREAT | os.O_TRUNC))
+            os.ftruncate(writer, size)
+            self.assertEqual((len(os.pread(writer, 99, 0)), self.keys.get("a")), (size, b"one"))
+
     def test_an_appender_can_truncate_the_key_that_it_has_renamed(self):
         with open(self.path, "ab") as file:
             os.rename(self.path, self.keys.path("b"))
