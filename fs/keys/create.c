@@ -180,7 +180,10 @@ static void begin(struct fs *fs, fuse_req_t req, const struct key_query *query, 
 		return;
 	struct keep_key *const kept = &file->handle.kept->key;
 	kept->was_read_only = read_only;
-	if (is_new_key && read_only)
+	/* Somebody else may have created the key since the lookup. */
+	const bool has_found = opening->stamp.version != SERVICE_VERSION_NONE &&
+	                       may_be_for_lock(&query->name, query->file.flags);
+	if ((is_new_key && read_only) || has_found)
 		key_file_stop_writing(file);
 	if (is_new_key && exclusive) {
 		key_file_clean(file);

@@ -124,8 +124,10 @@ void key_file_open(struct key_file *file, const struct opening *opening)
 	file->stamp = opening->stamp;
 	if (file->stamp.version == SERVICE_VERSION_NONE && file->stamp.time_ns == 0)
 		file->stamp.time_ns = clock_ns(CLOCK_REALTIME);
-	if (LIST_EMPTY(&opening->node->files))
+	if (LIST_EMPTY(&opening->node->files)) {
 		opening->node->state.stamp = file->stamp;
+		opening->node->is_renamed = false;
+	}
 	attach(file, opening->node);
 	if (key_file_writes(file))
 		names_note_ino(file->node);

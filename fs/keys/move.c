@@ -295,6 +295,7 @@ static int retarget(struct fs *fs, fuse_req_t req, struct key_node *node, const 
 	if (rc != 0)
 		return rc;
 	node->state.announced = true;
+	node->is_renamed = true;
 	for (struct key_file *file = LIST_FIRST(&node->files); file != NULL; file = LIST_NEXT(file, link)) {
 		key_file_rename(file, expected);
 		locks_end_creation(&file->handle);

@@ -194,6 +194,10 @@ void open_key(struct fs *fs, fuse_req_t req, uint64_t id, struct fuse_file_info 
 	struct key_query question = {.answered = opened, .file = *info, .node = id};
 	nodes_name(node, &question.name);
 	turns_note_open(fs, req, node);
+	if (visits_is_overtaken(fs, req, node)) {
+		reply_error(req, -ESTALE);
+		return;
+	}
 	const int rc = open_writes(info->flags) ? open_check_writer(fs, req, node->state.log, &question.name) : 0;
 	struct key_file *const draft = reopened_draft(fs, req, node, info->flags);
 	/* Truncating an existing key needs no read: the lookup has just confirmed its version with the leader. */

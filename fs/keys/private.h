@@ -57,6 +57,7 @@ struct key_node {
 	uid_t owner;           /* the st_uid that the kernel last got, or 0 */
 	bool is_sent;          /* a temporary file whose record is on its way to the cluster */
 	bool is_resized;       /* its size has changed without a lookup, so the kernel may have an old one (sizes.c) */
+	bool is_renamed;       /* since it was last opened while idle (visits_is_overtaken) */
 	uint64_t removed_end;  /* inotify watchers know that the key's versions below this one are gone */
 	uint64_t born_end;     /* the key's versions below this one are older than the node and its watchers */
 	uint64_t sized_end;    /* 1 + the last version whose open has waited for its size (sizes.c) */

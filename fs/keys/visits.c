@@ -111,7 +111,8 @@ const struct key_node *visits_retried(const struct fs *fs, fuse_req_t req, uint3
 	const struct retry *const retry = retry_of(fs, req);
 	const bool is_recent = retry != NULL && now_of(fs) + RETRY_MS < retry->until_ms + CALL_MS;
 	const struct visit *const visit = is_recent ? visit_of(fs, req, keys_hash(log, key)) : NULL;
-	return visit != NULL ? nodes_find(fs, visit->node) : NULL;
+	const struct key_node *const node = visit != NULL ? nodes_find(fs, visit->node) : NULL;
+	return node != NULL && node->hash == visit->hash ? node : NULL; /* not if it was renamed */
 }
 
 /* ---- Generations ---- */
@@ -267,6 +268,14 @@ bool visits_is_direct(struct fs *fs, fuse_req_t req, const struct key_node *node
 	if (visit == NULL || visit->node != node->state.id)
 		return true;
 	return visits_is_retry(fs, req) && !node->visits.reserved; /* that lookup belonged to an earlier system call */
+}
+
+bool visits_is_overtaken(struct fs *fs, fuse_req_t req, const struct key_node *node)
+{
+	if (!node->is_renamed || visits_is_retry(fs, req) || !visits_is_direct(fs, req, node))
+		return false;
+	visits_retry(fs, req);
+	return visits_is_retry(fs, req);
 }
 
 static bool fits(const struct fs *fs, fuse_req_t req, const struct key_node *node, bool writes, uint64_t version)

@@ -67,6 +67,9 @@ void visits_follow(struct fs *fs, struct key_node *node, const struct key_stamp 
 
 /* Whether an open has reached the node without a lookup: through a bind mount or /proc/PID/fd. */
 bool visits_is_direct(struct fs *fs, fuse_req_t req, const struct key_node *node);
+/* Whether an open may only seem direct, because the node was renamed after its lookup. If so, answer ESTALE: an open by
+ * path then looks its name up again, and a direct one comes back. */
+bool visits_is_overtaken(struct fs *fs, fuse_req_t req, const struct key_node *node);
 /* Whether an open of that version may use the node. If not, answer ESTALE, and the kernel retries with another. */
 bool visits_admit(struct fs *fs, fuse_req_t req, struct key_node *node, bool writes, uint64_t version);
 /* Notes that the calling thread gets ESTALE, so its next open is a retry. The kernel retries only once. */

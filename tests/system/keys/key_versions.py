@@ -6,6 +6,7 @@ import errno
 import fcntl
 import mmap
 import os
+import signal
 import subprocess
 import sys
 import urllib.request
@@ -19,6 +20,7 @@ from keeper import KeptMember
 from keys_folder import Keys
 from member import read
 from users import outcome, write
+from wait import until
 
 HTTP = "127.0.0.1:8080"
 LIBC = ctypes.CDLL(None)
@@ -190,6 +192,20 @@ class Versions(member.MemberTest):
             os.close(os.open(self.keys.path("b"), os.O_WRONLY | os.O_CREAT | os.O_TRUNC))
             os.ftruncate(writer, size)
             self.assertEqual((len(os.pread(writer, 99, 0)), self.keys.get("a")), (size, b"one"))
+
+    def test_an_open_that_a_rename_overtakes_does_not_get_the_draft(self):
+        """A lease stops the open after its lookup, and before the mount hears of it."""
+        self.addCleanup(signal.signal, signal.SIGIO, signal.signal(signal.SIGIO, signal.SIG_IGN))
+        with ThreadPoolExecutor(1) as pool, open(self.keys.path("b"), "wb", buffering=0) as draft:
+            draft.write(b"a part")
+            fcntl.fcntl(draft, fcntl.F_SETLEASE, fcntl.F_WRLCK)
+            reader = pool.submit(outcome, read, self.keys.path("b"))
+            until(lambda: fcntl.fcntl(draft, fcntl.F_GETLEASE) != fcntl.F_WRLCK)
+            os.rename(self.keys.path("b"), self.keys.path("c"))
+            fcntl.fcntl(draft, fcntl.F_SETLEASE, fcntl.F_UNLCK)
+            self.assertEqual(reader.result(), errno.ENOENT)
+            self.assertEqual(read(f"/proc/self/fd/{draft.fileno()}"), b"a part")
+        self.assertEqual(self.keys.get("c"), b"a part")
 
     def test_an_appender_can_truncate_the_key_that_it_has_renamed(self):
         with open(self.path, "ab") as file:
