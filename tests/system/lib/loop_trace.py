@@ -19,9 +19,10 @@ PLAIN = set("""epoll_wait epoll_pwait epoll_ctl futex restart_syscall sched_yiel
     kill tgkill pidfd_open rt_sigaction rt_sigprocmask rt_sigreturn io_uring_enter eventfd2 memfd_create pipe2
     socket socketpair bind accept4 shutdown getsockopt setsockopt getsockname getpeername
     sendto sendmsg recvfrom recvmsg""".split())
-# Calls that are allowed only if their arguments match. ppoll is the background's pause, of under a millisecond.
-CONDITIONAL = {"poll": r"\], \d+, 0\)", "ppoll": r"tv_sec=0, tv_nsec=\d{1,6}\}", "wait4": "WNOHANG",
-               "preadv2": "RWF_NOWAIT", "mmap": "MAP_ANONYMOUS", "clone": "CLONE_THREAD", "clone3": "CLONE_THREAD",
+# Calls that are allowed only if their arguments match. The background pauses on one descriptor, for under 1 ms.
+CONDITIONAL = {"poll": r"\], \d+, 0\)", "ppoll": r"tv_sec=0, tv_nsec=0|\], 1, \{tv_sec=0, tv_nsec=\d{1,6}\}",
+               "wait4": "WNOHANG", "preadv2": "RWF_NOWAIT",
+               "mmap": "MAP_ANONYMOUS", "clone": "CLONE_THREAD", "clone3": "CLONE_THREAD",
                "connect": r"AF_INET|EINPROGRESS"}
 # Calls that are allowed on FILES.
 ON_FILES = set("""openat close read readv write writev pread64 pwrite64 lseek fstat newfstatat statx getdents64 fcntl
