@@ -1,6 +1,4 @@
 #include "cluster/data/birth.h"
-
-#include "base/pool/ceiling.h"
 #include "cluster/data/first_level.h"
 #include "cluster/data/origin.h"
 #include "cluster/inspect.h"
@@ -8,6 +6,7 @@
 #include "cluster/state.h"
 
 #include "base/observe/observe.h"
+#include "base/pool/ceiling.h"
 
 #include <errno.h>
 #include <limits.h>

@@ -1,8 +1,8 @@
 /* figures: the values of a member's metrics. */
 #include "service/cursor.h"
+#include "service/readers/activity.h"
 
 #include "base/pool/ceiling.h"
-#include "service/readers/activity.h"
 
 #include <assert.h>
 #include <stdio.h>

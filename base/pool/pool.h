@@ -83,7 +83,8 @@ struct pool_charge {
 int pool_take(struct pool *pool, const struct pool_user *user, struct pool_charge *charge, size_t size);
 /* Like pool_take without the rule, for units that were granted before, as by the process before a hand-over. */
 void pool_force(struct pool *pool, const struct pool_user *user, struct pool_charge *charge, size_t size);
-/* Notes that so many of a charge's units are in memory, which the ceiling measures. They are no longer `unseen`. */
+/* Notes that `size` units of the charge are now in memory. The ceiling measures those, so they stop counting as
+ * `unseen`. */
 void pool_fill(struct pool_charge *charge, size_t size);
 /* Returns all units of a charge. Safe to call twice. */
 void pool_release(struct pool_charge *charge);

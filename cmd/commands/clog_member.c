@@ -1,13 +1,12 @@
 /* The members, by the files of a mount, or by a server (members_text.c). */
 #include "cmd/commands/members_text.h"
-
-#include "base/error/advice.h"
 #include "cmd/tool/clog.h"
 #include "cmd/tool/output.h"
 #include "cmd/tool/report.h"
 #include "cmd/tool/syntax.h"
 #include "cmd/tool/target.h"
 
+#include "base/error/advice.h"
 #include "base/error/error.h"
 
 #include <dirent.h>

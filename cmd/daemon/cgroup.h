@@ -7,7 +7,7 @@
 #include <stddef.h>
 
 struct cgroup {
-	char path[PATH_MAX]; /* of its folder; empty: there is none */
+	char path[PATH_MAX]; /* the cgroup's folder, or empty if no cgroup was found */
 	size_t root_size;    /* bytes of the mount point at the path's beginning */
 	bool is_unified;     /* version 2 */
 };

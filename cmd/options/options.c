@@ -1,8 +1,8 @@
 #include "cmd/options/options.h"
 
 #include "base/error/error.h"
-#include "base/pool/ceiling.h"
 #include "base/parse/parse.h"
+#include "base/pool/ceiling.h"
 #include "cmd/options/guess.h"
 #include "cmd/options/owner.h"
 #include "cmd/options/writing.h"
