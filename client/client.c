@@ -68,9 +68,11 @@ static void tell_ready(struct client *client, int status)
 
 static void look_ready(struct client *client)
 {
+	const bool is_ready = client->view.known && !client->table.partial;
+	client->was_ready = client->was_ready || is_ready;
 	if (client->ready == NULL)
 		return;
-	if (client->view.known && !client->table.partial)
+	if (is_ready)
 		tell_ready(client, 0);
 	else if (client_now(client) >= client->ready_ms)
 		tell_ready(client, client->ready_error != 0 ? client->ready_error : -EHOSTUNREACH);
@@ -178,6 +180,9 @@ void client_state(const struct client *client, struct service_state *state)
 	*state = client->view.state;
 	state->log_count = client->table.count;
 	state->logs_entry = client->table.version;
+	state->unreached = !client->was_ready && (!client->view.known || client->table.partial);
+	state->settled = state->settled && !state->unreached;
+	state->principal = client->credentials.principal;
 	if (view_lost(client)) {
 		state->leader = 0;
 		state->no_server = client_sentence(client);

@@ -24,6 +24,14 @@ static int check_file(const struct fileset_file *file, const char *path, struct 
 }
 
 /* Takes the first line, without what editors and people put around it. */
+/* FNV-1a, because the value is saved. */
+static void note_principal(struct credentials *credentials, const char *text)
+{
+	credentials->principal = UINT64_C(0xcbf29ce484222325);
+	for (; *text != '\0'; text++)
+		credentials->principal = (credentials->principal ^ (unsigned char)*text) * UINT64_C(0x100000001b3);
+}
+
 static int take_token(struct credentials *credentials, char *text, size_t read_size, struct clog_error *err)
 {
 	const char *path = credentials->token_file;
@@ -49,6 +57,7 @@ static int take_token(struct credentials *credentials, char *text, size_t read_s
 		credentials->identity++;
 	memcpy(token, text, size);
 	token[size] = '\0';
+	note_principal(credentials, token);
 	return 0;
 }
 
@@ -87,6 +96,8 @@ static void load_tls(void *arg, const struct fileset *files)
 	tls_context_unref(credentials->tls);
 	credentials->tls = tls;
 	credentials->certified = tls_context_identity(tls) != NULL;
+	if (credentials->certified && credentials->token_file == NULL)
+		note_principal(credentials, tls_context_identity(tls)->name);
 }
 
 /* ---- Both ---- */

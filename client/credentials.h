@@ -21,6 +21,7 @@ struct credentials {
 	struct fileset_watch tls_watch, token_watch;
 	uint64_t looked_ms;
 	uint64_t identity; /* how often the token has changed; without a token, the certificate's name */
+	uint64_t principal; /* see service_state */
 	uint64_t accepted; /* the latest identity with which a call has succeeded */
 	uint64_t checks;   /* how many checks of the identity's files have begun */
 	uint64_t check_ms; /* when the last one began */

@@ -330,7 +330,7 @@ struct view {
 	char duplicate[SERVICE_ADDRESS_SIZE], certificate_refusal[SERVICE_HEALTH_SIZE]; /* what the state points to */
 	struct service_member members[SERVICE_MEMBERS_MAX];
 	char kafka_fault[SERVICE_HEALTH_SIZE], queue_fault[SERVICE_HEALTH_SIZE], backup_warning[SERVICE_HEALTH_SIZE];
-	char mount_caveats[2 * SERVICE_HEALTH_SIZE];
+	char mount_caveats[8 * SERVICE_HEALTH_SIZE];
 	char full_cause[SERVICE_HEALTH_SIZE], health_name[32];
 	struct service_health health;      /* the server's */
 	char denial[CLOG_ERROR_TEXT_SIZE]; /* what service.denial points to */
@@ -420,6 +420,7 @@ struct client {
 	void *ready_arg;
 	uint64_t ready_ms;
 	int ready_error;
+	bool was_ready; /* a server has told it of all logs */
 	uint64_t early_ms; /* when client_early was called; 0: it was not, or the state is known */
 	/* client_close's. */
 	bool closing;

@@ -14,7 +14,7 @@ _clog_words() {
     key/) words='get list locks put remove rename unlock lock --server --tls --token-file' ;;
     key/lock) words='-s --shared --once -n --nonblock -w --timeout -E --conflict-exit-code --wait-all --server --tls --token-file' ;;
     key/*) words='--stale --with-version --print-tag --json --text --long --null --append --if-version --if-absent --if-present --no-replace --pid --server --tls --token-file --quiet' ;;
-    mount/*) words='--allow-other --owner --mode --guard --read-only --fsname --check --wait --append-timeout --long-lines --inotify --stale-keys --server --tls --token-file --quiet' ;;
+    mount/*) words='--allow-other --owner --mode --guard --read-only --fsname --check --wait --append-timeout --long-lines --inotify --spool --spool-size --metrics --stale-keys --server --tls --token-file --quiet' ;;
     bench/*) words='--records --seconds --size --outstanding --connections --rate --read --progress --json --server --tls --token-file --quiet' ;;
     log/) words='list create compact remove --server --tls --token-file' ;;
     log/*) words='--json --compact --expire-keys --partial --force --server --tls --token-file --quiet' ;;
@@ -113,9 +113,9 @@ _clog() {
       --key | --header | --time | --due | --id | --at | --since | --until | -n | --reader | --exec | \
       --jobs | --attempts | --dead-letter | --records | --from | --if-version | --pid | -w | --timeout | \
       -E | --conflict-exit-code | --once | --owner | --mode | --fsname | --append-timeout | --long-lines | \
-      --seconds | --size | --outstanding | --connections | --rate | --bytes | --age | --cap | --in-flight \
-      | --retry | --delay | --partitions | --cluster | --level | --grant | --ttl | --out | --host | --days \
-      | --name) ((i++)) ;;
+      --spool | --spool-size | --metrics | --seconds | --size | --outstanding | --connections | --rate | \
+      --bytes | --age | --cap | --in-flight | --retry | --delay | --partitions | --cluster | --level | \
+      --grant | --ttl | --out | --host | --days | --name) ((i++)) ;;
     # end common
       -*) ;;
       *) plain+=("${typed[i]}") ;;
@@ -123,7 +123,7 @@ _clog() {
   done
   case $before in
     # begin values: made by docs/commands.py
-    --tls | --token-file | --mount | --out) mapfile -t COMPREPLY < <(compgen -f -- "$word"); return ;;
+    --tls | --token-file | --spool | --mount | --out) mapfile -t COMPREPLY < <(compgen -f -- "$word"); return ;;
     --allow-other | --guard | --read-only | --wait | --inotify | --stale-keys | --compact | --expire-keys | --whole-parts | --append-time | --keep) mapfile -t COMPREPLY < <(compgen -W 'yes no' -- "$word"); return ;;
     --long-lines) mapfile -t COMPREPLY < <(compgen -W 'refuse split' -- "$word"); return ;;
     --grant) mapfile -t COMPREPLY < <(compgen -W 'produce read consume observe admin' -- "$word"); return ;;

@@ -43,8 +43,9 @@ void caveats_print(const struct caveats *caveats, char text[static CAVEATS_SIZE]
 
 const char *fs_caveats(void)
 {
-	static char text[CAVEATS_SIZE + BUFFERED_NOTICE_SIZE];
+	static char text[CAVEATS_SIZE + SPOOL_STATUS_SIZE + BUFFERED_NOTICE_SIZE];
 	caveats_print(&own, text);
+	memcpy(text + strlen(text), spool_status(), SPOOL_STATUS_SIZE);
 	memcpy(text + strlen(text), buffered_notice(), BUFFERED_NOTICE_SIZE);
 	return text;
 }

@@ -19,6 +19,7 @@
 #include <sys/param.h>
 
 #define SHARED_STALL_MS 1000u /* below the higher limit, a stall lasts this long without a successful append */
+#define SPOOL_STALL_MS 250U   /* the same in a mount with a spool, at either limit */
 #define BLOCKED_MAX 16u       /* a retry ends after it has found no room for so many users */
 
 struct deferred {
@@ -61,9 +62,11 @@ static bool needs_stall(const struct fs *fs)
 	return is_past_limit(fs) || (!uses_all && fs->pools[POOLS_WRITE_BYTES].total > WAIT_WRITES_SIZE_MAX);
 }
 
-/* A stall after which writes fail must outlast an election. */
+/* A stall after which writes fail must outlast an election. But calls in spool/ must not wait for one. */
 static uint64_t stall_end_ms(const struct fs *fs)
 {
+	if (fs->spool.spool != NULL)
+		return stuck_ms(fs, SPOOL_STALL_MS);
 	return stuck_ms(fs, is_past_limit(fs) ? FS_DEADLINE_MS : SHARED_STALL_MS);
 }
 

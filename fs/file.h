@@ -13,6 +13,7 @@
 #ifndef CLOG_FS_FILE_H
 #define CLOG_FS_FILE_H
 
+#include "fs/listing.h"
 #include "fs/private.h"
 
 #include <limits.h>
@@ -31,6 +32,8 @@ enum file_skip {
 	FILE_SKIPS_CALLER_AT_XATTR = 1 << 6,
 	FILE_SKIPS_CUT_AT_WRITE = 1 << 7, /* do not refuse a write that ulimit -f has truncated */
 	FILE_SKIPS_RIGHT_AT_CREATE = 1 << 8,
+	FILE_SKIPS_CLUSTER = 1 << 9, /* every check that asks the service, or waits for it */
+	FILE_SKIPS_ALL = (1 << 10) - 1,
 };
 
 struct file_ops {
@@ -101,6 +104,7 @@ struct file_ops {
 /* The operations of all kinds of files. Shared code reaches a kind only through this table, as fs->ops. */
 extern const struct file_ops *const file_table[OPS_COUNT];
 extern const struct file_ops ops_keys, ops_key; /* of keys/operations.c */
+extern const struct file_ops ops_spool, ops_spool_file;
 
 /* Returns the operations for a node's kind of file, or an empty set if the id is invalid. */
 static inline const struct file_ops *node_ops(const struct fs *fs, uint64_t id)

@@ -41,6 +41,7 @@
  * These headers explain the problems of single kinds of files:
  *   alias.h                the kernel allows one write at a time per node, so each lookup of `append` gets a new one
  *   buffered/buffered.h    the kernel's own cache would cut lines and resend pages, so the mount queues them itself
+ *   spool/spool.h          a daemon's calls must not wait for the cluster, so its lines go through a local file
  *   keys/file.h            an open key can be written, renamed, unlinked and locked during its commit
  *   keys/visits.h          a node has one size and one page cache, but a key has many versions
  *   keys/sightings.h       one system call makes several requests, but should ask the leader only once
@@ -90,6 +91,17 @@ void fs_left_drop(struct fs_left *left);
 
 #define FS_LINGER_MS 1000u /* the usual linger_ms: a kubelet may send SIGKILL 2 s after SIGTERM */
 
+#define FS_SPOOL_SIZE (UINT64_C(1) << 30) /* the usual size of a spool */
+
+/* Where the lines of spool/ wait. All mounts of a process must have the same, or none. */
+struct fs_spool {
+	const char *folder; /* NULL: the mount has no spool/. Made when it is not there, but not its parent; copied */
+	uint64_t size;      /* bytes; 0: FS_SPOOL_SIZE */
+	/* If this folder is on the same filesystem, the spool leaves so many bytes free for it. NULL: none. */
+	const char *neighbour;
+	uint64_t neighbour_size;
+};
+
 struct fs_options {
 	const char *folder;             /* where to mount; made when it is not there, but not its parent; copied */
 	const char *source;             /* what the table of mounts shows as mounted; NULL: "clog" */
@@ -107,6 +119,7 @@ struct fs_options {
 	bool split_long_lines; /* a line that is too long for a record becomes several */
 	bool stale_keys;       /* without a leader, keys can be opened to read their last known values */
 	bool is_client;        /* the service is a client's, so the mount may be on another machine than its member */
+	struct fs_spool spool;
 	/* A mount at the folder to go on with, or NULL. If that cannot be done, it is taken off, and a new one made. The descriptors
 	 * are fs's from here on. */
 	struct fs_left *left;
@@ -128,6 +141,9 @@ int fs_mount(struct fs **fs, struct uv_loop_s *loop, struct service *service, co
  * a mount of clog there is that of the process that the caller replaces. Blocks. */
 int fs_check(const char *folder, bool served, struct clog_error *err);
 
+/* The same for the spool of a mount at that folder. is_replacement: the process that the caller replaces may have it. */
+int fs_check_spool(const char *spool, const char *folder, bool is_replacement, struct clog_error *err);
+
 /* Unmounts: from now on what needs the service is refused (EHOSTUNREACH); when all that the service has under way is
  * answered, the mount is taken off, and done(arg) called, on the loop, later; fs is freed by then. The folder is
  * removed if fs_mount made it, also in a process that was killed; else it stays guarded. Once; ended() is not called after it. The service must go on
@@ -136,7 +152,7 @@ int fs_check(const char *folder, bool served, struct clog_error *err);
 void fs_unmount(struct fs *fs, void (*done)(void *arg), void *arg);
 
 /* What differs for this process's mounts from the manual's usual case, because of the kernel, the process's rights or the
- * callers that it has met: a line for each, "NAME: SENTENCE". The last may tell of lines that wait in `buffered`.
+ * callers that it has met: a line for each, "NAME: SENTENCE". The last may tell of the spool, and of lines that wait in `buffered`.
  * Empty without a mount. Valid until the next call. */
 const char *fs_caveats(void);
 
@@ -147,6 +163,11 @@ struct fs_left fs_descriptors(const struct fs *fs);
 /* Whether fs_leave should be put off. Returns 0, or with the cause in err: -EBUSY, it would lose lines that `buffered`
  * has accepted; -EAGAIN, it would fail writes that are waiting out an outage under a long append_timeout_ms. */
 int fs_obstacle(const struct fs *fs, struct clog_error *err);
+/* The id of the cluster whose logs the process's spool knows; 0: none. */
+uint64_t fs_spool_cluster(void);
+/* Whether a process with that spool, or with an empty text none, may follow this one. -EBUSY with the cause: it is another
+ * folder, and files in spool/ are open or have unsent lines. */
+int fs_spool_obstacle(const char *next, struct clog_error *err);
 /* Prepares fs_leave: takes no more requests, and returns whether all lines of `buffered` are appended. Calls again(arg)
  * in a moment, unless fs_resume, fs_leave or fs_unmount comes first. That should ask fs_obstacle, and then call one of
  * the four. */

@@ -4,7 +4,7 @@
  * N + 2, so that a listing of records can go on at any place, whatever has been appended or trimmed meanwhile. At the
  * top the logs follow the fixed names, each at LOGS_NUMBER plus its slot. A reader is at its slot plus 2, and
  * a part at its position in the stream plus 2. */
-#include "fs/private.h"
+#include "fs/listing.h"
 
 #include "fs/file.h"
 #include "fs/files/parts.h"
@@ -127,6 +127,18 @@ void listing_add_members(struct listing *listing, uint64_t number)
 			return;
 }
 
+void listing_add_spool(struct listing *listing, uint64_t number)
+{
+	const uint64_t folder = listing->settle->node;
+	struct keep *const keep = &listing->fs->keep;
+	uint64_t node;
+	for (const char *name; (name = spool_next_name(listing->fs, folder, &number)) != NULL; number++) {
+		listing->error = node_make(keep, node_log(keep, folder), NODE_SPOOL_FILE, number, &node);
+		if (listing->error != 0 || !add(listing, name, node, number))
+			return;
+	}
+}
+
 /* A cluster that uses nothing newer lists what the first release did, so that a copy of log/ does not grow by its parts. */
 static enum node_kind listed_end(const struct fs *fs)
 {
@@ -153,7 +165,8 @@ static void add_named(struct listing *listing, uint64_t number)
 	const enum node_kind end = node_kind(folder) == NODE_LOG ? listed_end(listing->fs) : NODE_KIND_LIMIT;
 	for (uint64_t kind = number > NODE_ROOT ? number : NODE_ROOT + 1; kind < end; kind++) {
 		const struct node_type *type = node_type((enum node_kind)kind);
-		if (type->folder != node_kind(folder) || type->name == NULL)
+		if (type->folder != node_kind(folder) || type->name == NULL ||
+		    (node_needs_spool(kind) && listing->fs->spool.spool == NULL))
 			continue;
 		bool of_member = node_kind(folder) == NODE_MEMBER;
 		uint64_t node = node_in(listing->log.id, kind,
@@ -181,6 +194,12 @@ void listing_add_top(struct listing *listing, uint64_t number)
 	if (number >= LOGS_NUMBER + SERVICE_LOG_SLOTS)
 		return;
 	uint32_t slot = number > LOGS_NUMBER ? (uint32_t)(number - LOGS_NUMBER) : 1;
+	uint32_t id = 0;
+	/* Without a server, a client knows only the logs of its spool. */
+	if (presence_is_blank(listing->fs))
+		for (const char *name; !listing->full && (name = spool_next_log(listing->fs, &slot, &id)) != NULL;)
+			if (access_any(listing->fs, principal, name))
+				add(listing, name, node_in(id, NODE_LOG, 0), LOGS_NUMBER + slot - 1);
 	while (!listing->full && service_log_next(listing->fs->service, &slot, &log))
 		if (access_any(listing->fs, principal, log.name))
 			add(listing, log.name, node_in(log.id, NODE_LOG, 0), LOGS_NUMBER + slot - 1);
@@ -198,7 +217,8 @@ static void list(struct fs *fs, fuse_req_t req, const struct settle *settle)
 	if (node_kind(folder) == NODE_RECORDS && settle_first(fs, req, settle))
 		return;
 	struct listing listing = {.fs = fs, .req = req, .settle = settle, .room = MIN(settle->size, FS_LISTING_SIZE)};
-	if (logs_of(fs, folder, &listing.log) != 0) {
+	listing.log.id = node_log(&fs->keep, folder);
+	if (node_kind(folder) != NODE_SPOOL && logs_of(fs, folder, &listing.log) != 0) {
 		reply_error(req, -EIDRM);
 		return;
 	}
@@ -222,7 +242,8 @@ void listing_read(struct fs *fs, fuse_req_t req, uint64_t folder, size_t size, o
 {
 	const struct settle settle = {.again = list, .node = folder, .size = size, .position = position, .file = *file};
 	const enum node_kind kind = node_kind(folder);
-	if (position == 0 && (kind == NODE_RECORDS || kind == NODE_PARTS || kind == NODE_ROOT))
+	if (position == 0 && (kind == NODE_RECORDS || kind == NODE_PARTS || kind == NODE_ROOT) &&
+	    !presence_is_blank(fs))
 		settle_fresh(fs, req, &settle);
 	else
 		list(fs, req, &settle);

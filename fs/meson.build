@@ -26,9 +26,14 @@ fs_lib = static_library('fs',
   'keys/operations.c', 'keys/overdue.c', 'keys/sizes.c', 'keys/temporary.c', 'keys/turns.c',
   'keys/sightings.c', 'keys/watched.c',
   'locks/flock_claim.c', 'locks/flock_keep.c', 'locks/flock_queue.c', 'locks/flock_table.c', 'locks/locks.c',
+  'spool/directory.c', 'spool/file.c', 'spool/folder.c', 'spool/known.c', 'spool/lane.c', 'spool/load.c', 'spool/look.c', 'spool/names.c',
+  'spool/progress.c', 'spool/queues.c', 'spool/quota.c', 'spool/report.c', 'spool/round.c', 'spool/sending.c',
+  'spool/spool.c',
   'mount/answers.c', 'mount/connection.c', 'mount/folder.c', 'mount/handshake.c', 'mount/keep.c', 'mount/kernel.c',
   'mount/mounts.c', 'mount/placeholder.c', 'mount/session.c',
   include_directories: root,
-  dependencies: [error_dep, hash_dep, errand_dep, service_dep, gate_dep, auth_dep, observe_dep, trace_dep, turn_dep, fuse_dep, uring_dep, dependency('libuv')])
+  dependencies: [error_dep, hash_dep, errand_dep, service_dep, gate_dep, auth_dep, observe_dep, trace_dep, turn_dep, fuse_dep, uring_dep, isal_dep,
+    json_out_dep, dependency('libuv'), dependency('threads')])
 fs_dep = declare_dependency(link_with: fs_lib, include_directories: root,
-  dependencies: [error_dep, hash_dep, errand_dep, service_dep, gate_dep, auth_dep, observe_dep, trace_dep, turn_dep, fuse_dep, uring_dep, dependency('libuv')])
+  dependencies: [error_dep, hash_dep, errand_dep, service_dep, gate_dep, auth_dep, observe_dep, trace_dep, turn_dep, fuse_dep, uring_dep, isal_dep,
+    json_out_dep, dependency('libuv'), dependency('threads')])

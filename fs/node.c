@@ -144,6 +144,9 @@ static const struct node_type types[NODE_KIND_LIMIT] = {
 	[NODE_ONCE_FILE] = {NULL, NODE_ONCE, WRITABLE(OPS_ONCE_FILE), AUTH_PRODUCE, AUTH_PRODUCE, true, 0, ALWAYS,
                             RECORD_BLOCK},
 	[NODE_IDS] = {"ids", NODE_STATUS, WRITABLE(OPS_SETTING), AUTH_OBSERVE, AUTH_ADMIN, false, 0, 0, PAGE},
+	[NODE_SPOOL] = {"spool", NODE_LOG, FOLDER(OPS_SPOOL), AUTH_PRODUCE, AUTH_PRODUCE, true, ALWAYS, ALWAYS, PAGE},
+	[NODE_SPOOL_FILE] = {NULL, NODE_SPOOL, WRITABLE(OPS_SPOOL_FILE), AUTH_PRODUCE, AUTH_PRODUCE, true, 0, 0, PAGE},
+	[NODE_SPOOL_STATUS] = {"spool", NODE_STATUS, READABLE(OPS_TEXT), AUTH_OBSERVE, AUTH_ADMIN, false, 0, 0, PAGE},
 	SERVICE_LOG_FLAGS(LOG_FLAG) SERVICE_READER_FLAGS(READER_FLAG)};
 
 const struct node_type *node_type(enum node_kind kind)
@@ -197,7 +200,8 @@ static uint64_t ino_of(uint64_t id, uint32_t log, uint64_t number)
 	/* Shippers remember these, so the formula must never change. */
 	if (kind == NODE_PART)
 		return node_id(kind, (log * SPREAD + number) & NODE_NUMBER_MAX);
-	if (since || kind == NODE_RECORD || kind == NODE_CLAIM || kind == NODE_DUE_FILE || kind == NODE_ONCE_FILE)
+	if (since || kind == NODE_RECORD || kind == NODE_CLAIM || kind == NODE_DUE_FILE || kind == NODE_ONCE_FILE ||
+	    kind == NODE_SPOOL_FILE)
 		number += log * INO_SPREAD + (since ? UINT64_C(1) << 32 : 0); /* past the logs' own streams */
 	else if (kind == NODE_STREAM && number != 0)
 		number += log * INO_SPREAD + INO_NUMBER_MAX / 2; /* far from the log's since/ */
@@ -271,6 +275,11 @@ bool node_appends(uint64_t id)
 	const enum node_kind kind = node_kind(id);
 	return kind == NODE_APPEND || kind == NODE_LINES || kind == NODE_BUFFERED || kind == NODE_CLAIM ||
 	       kind == NODE_DUE_FILE || kind == NODE_ONCE_FILE;
+}
+
+bool node_needs_spool(enum node_kind kind)
+{
+	return kind == NODE_SPOOL || kind == NODE_SPOOL_STATUS;
 }
 
 static uint64_t window_key(const struct keep *keep, uint64_t id)

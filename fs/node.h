@@ -104,9 +104,12 @@ enum node_kind {
 	NODE_ONCE,
 	NODE_ONCE_FILE, /* number: as of append */
 	NODE_IDS,
+	NODE_SPOOL,
+	NODE_SPOOL_FILE, /* number: that of its name (spool/names.c) */
+	NODE_SPOOL_STATUS,
 	NODE_KIND_LIMIT,
 };
-_Static_assert(NODE_COMPRESSION == 56 && NODE_IDS == 75,
+_Static_assert(NODE_COMPRESSION == 56 && NODE_SPOOL_STATUS == 78,
                "other versions use these numbers: add new ones at the end");
 
 #define NODE_KIND_BITS 6
@@ -143,6 +146,8 @@ enum node_ops {
 	OPS_JOB,
 	OPS_KEYS,
 	OPS_KEY,
+	OPS_SPOOL,
+	OPS_SPOOL_FILE,
 	OPS_COUNT,
 };
 
@@ -189,6 +194,8 @@ bool node_is_of_reader(uint64_t id);
 bool node_is_follow(uint64_t id);
 /* Whether a write to it appends records: append, lines, buffered, and what is created in records/, due/ or once/. */
 bool node_appends(uint64_t id);
+/* Whether only a mount with a spool has this name. */
+bool node_needs_spool(enum node_kind kind);
 /* The log, the number and the st_ino of any node. A log's named files, records and parts have the same st_ino on every
  * mount. All but those of parts are below 2^53, so that JavaScript can tell them apart. All nodes of a log's append
  * share one st_ino, and so do those of its lines. */

@@ -164,11 +164,29 @@ static int park(struct fs *fs, fuse_req_t req, uint64_t node, int absence, bool 
 	return 0;
 }
 
+bool presence_is_blank(const struct fs *fs)
+{
+	struct service_state state;
+	if (fs->spool.spool == NULL) /* only a spool lets a mount begin without a server */
+		return false;
+	service_state(fs->service, &state);
+	return state.unreached;
+}
+
+/* Whether the node would show the default log, for which such a client has only zeros. */
+static bool is_placeholder(const struct fs *fs, uint64_t node)
+{
+	enum node_kind kind = node_kind(node);
+	while (kind != NODE_NONE && kind != NODE_LOG)
+		kind = node_type(kind)->folder;
+	return kind == NODE_LOG && presence_is_blank(fs);
+}
+
 bool presence_check(struct fs *fs, fuse_req_t req, uint64_t node, int error)
 {
 	struct service_log log;
 	struct service_reader reader;
-	const bool has_log = node_is_plain(node) || logs_of(fs, node, &log) == 0;
+	const bool has_log = node_is_plain(node) ? !is_placeholder(fs, node) : logs_of(fs, node, &log) == 0;
 	if (has_log && (!node_is_of_reader(node) || readers_of(fs, node, &reader) == 0))
 		return true;
 	const bool asks = has_log && fs->taken && settle_done(fs) && !settle_leaderless(fs);

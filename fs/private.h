@@ -24,6 +24,7 @@
 #include "fs/node.h"
 #include "fs/pools.h"
 #include "fs/refusals.h"
+#include "fs/spool/spool.h"
 #include "service/readers/readers.h"
 #include "service/service.h"
 
@@ -96,6 +97,7 @@ struct fs {
 	struct answers *batch;  /* NULL: there is no io_uring */
 	bool answers_write;   /* what libfuse sends now may go into the batch */
 	struct fs_left *left; /* while it is taken over */
+	struct fs_left leftover; /* for done_leaving */
 	bool taken;           /* another process has mounted it */
 	uv_poll_t poll;
 	uv_poll_cb polled; /* to start it again after a stall */
@@ -132,6 +134,7 @@ struct fs {
 	struct observe_limit explained;   /* of events that explain a refused append */
 	struct observe_limit utc_warned;  /* of the event due_lacks_zone */
 	struct buffered_mount buffered;
+	struct spool_mount spool;
 	bool split_long_lines;
 	bool stale_keys;
 	bool is_client;
@@ -277,8 +280,9 @@ enum handle_kind {
 	HANDLE_NEWER_TEXT, /* 0.3.0 must not continue this one: it aborts at a request for an open file of an unknown kind */
 	HANDLE_KEY,
 	HANDLE_KEYS, /* the folder */
+	HANDLE_SPOOL,
 };
-_Static_assert(HANDLE_KEYS == 14, "other versions use these numbers: add new ones at the end");
+_Static_assert(HANDLE_SPOOL == 15, "other versions use these numbers: add new ones at the end");
 
 struct handle_type;
 struct handle {
@@ -306,7 +310,7 @@ struct handle_type {
 	int (*load)(struct handle *handle, const char *bytes, size_t size);
 };
 extern const struct handle_type handle_append, handle_lines, handle_claim, handle_follow, handle_text, handle_draft,
-	handle_buffered, handle_newer_text, handle_key, handle_keys,
+	handle_buffered, handle_newer_text, handle_key, handle_keys, handle_spool,
 	handle_reader, handle_seekable_reader, handle_take_job, handle_pending_job, handle_job_opening;
 
 /* Whether open files of that kind have a handle; of the others the number is who opened them. */
@@ -455,6 +459,8 @@ void logs_path(const struct fs *fs, uint64_t node, char path[static FS_PATH_SIZE
 
 /* Whether the node's log and reader exist. If not, the request at hand is answered with the error, or served again later. */
 bool presence_check(struct fs *fs, fuse_req_t req, uint64_t node, int error);
+/* Whether this is a client that has not reached a server yet, and so knows nothing of any log. */
+bool presence_is_blank(const struct fs *fs);
 /* Answers the lookup of a name at the top that is valid for a new log. */
 void presence_lookup(struct fs *fs, fuse_req_t req, const char *name);
 
@@ -485,16 +491,5 @@ void tree_entry(struct fs *fs, fuse_req_t req, uint64_t node);
 void tree_attr(struct fs *fs, fuse_req_t req, uint64_t node);
 void tree_part_attr(struct fs *fs, fuse_req_t req, uint64_t node);
 void tree_link(struct fs *fs, fuse_req_t req, uint64_t node);
-
-/* ---- listing.c ---- */
-
-void listing_read(struct fs *fs, fuse_req_t req, uint64_t folder, size_t size, off_t position,
-                  const struct fuse_file_info *file);
-/* For file_ops.list. */
-void listing_add_top(struct listing *listing, uint64_t number);
-void listing_add_records(struct listing *listing, uint64_t number);
-void listing_add_parts(struct listing *listing, uint64_t number);
-void listing_add_readers(struct listing *listing, uint64_t number);
-void listing_add_members(struct listing *listing, uint64_t number);
 
 #endif

@@ -21,7 +21,7 @@
 #define ADDS "'>' replaces all the settings, so use '>>' to change only some"
 #define NEXT "the log's 'next' has the only offset that can be created"
 #define TRIM "to delete all records below an offset for good, write it to the log's 'first'"
-#define ROTATES "a log needs no rotation: set its 'retention'. For a program that insists on rotating, use 'buffered'"
+#define ROTATES "a log needs no rotation: set its 'retention'. For a program that rotates, use spool/ or 'buffered'"
 #define LOG_FILES                                                                                                      \
 	"write to 'append' or 'lines', read 'stream', 'follow' or records/N, and set 'retention' or 'compact' with "   \
 	"echo. Keys are in keys/, and queues in readers/NAME/; 'help' explains all files"
@@ -54,6 +54,8 @@ static const struct row {
          "check the name with ls, or create the log with mkdir. Files such as 'stream' and 'keys' are in each log's "
          "folder; read .help",
          REASON_MISS},
+	{ENOENT, NODE_SPOOL, ANY, "no such file",
+         "create it by opening it for writing. A mount has spool/ only if it was started with --spool DIR", REASON_MISS},
 	{ENOENT, NODE_KEYS, ANY, "no such key",
          "list keys/ to check the name, or write the file to create the key. Keys have no folders: write a / as %2F",
          REASON_MISS},
@@ -90,6 +92,10 @@ static const struct row {
          "write it in one piece; copy a sparse file with 'dd bs=1M'"},
 	{EPERM, ANY_FILE, OP(FALLOCATE), "cannot reserve space in a log",
          "just write to it; 'retention' limits its size"},
+	{EPERM, NODE_SPOOL, OP(MKDIR), "spool/ cannot have folders", "put the file directly into spool/"},
+	{EPERM, NODE_SPOOL, OP(RENAME), "a file can be renamed only within its spool/",
+         "leave rotated files there; they are empty"},
+	{EXDEV, NODE_SPOOL, ANY, "a file cannot be renamed into another log", "its lines are in this log's 'stream'"},
 	{EPERM, NODE_KEYS, OP(MKDIR), "keys/ cannot have folders",
          "use a flat name such as db.host, or db%2Fhost for the key db/host"},
 	{EPERM, NODE_KEYS, OP(RENAME), "a key can be renamed only within keys/", "copy it with cp instead"},

@@ -109,7 +109,7 @@ static int find(struct fs *fs, uint64_t folder, const char *name, uint64_t *node
 		return 0;
 	/* Another log may be bound over log/. */
 	enum node_kind kind = *node != 0 ? NODE_APPEND : node_find(node_kind(folder), name);
-	if (kind == NODE_NONE)
+	if (kind == NODE_NONE || (node_needs_spool(kind) && fs->spool.spool == NULL))
 		return -ENOENT;
 	struct service_log log;
 	if (logs_of(fs, folder, &log) != 0)

@@ -75,6 +75,8 @@ struct service_state {
 	const char *contested_at;
 	/* Of a client that reaches no server: why the last attempt failed, borrowed likewise. Else NULL. */
 	const char *no_server;
+	bool unreached;     /* of a client: no server has told it of all its logs yet, so it is not settled */
+	uint64_t principal; /* of a client: a hash of its token or its certificate's name, the same in each process */
 	bool full;                        /* records find no room on the disk: here, or at a majority */
 	bool removed;                     /* this member is in the cluster no more */
 	bool spare;                       /* it gets no entries, so its list of members may be an old one */

@@ -181,9 +181,11 @@ static void print_member(FILE *file, const struct plan *plan, const struct membe
 	fprintf(file, "# Configuration of member %s in cluster %s. Each key is an option of clogd(8).\n", name,
 	        plan->cluster);
 	if (plan->portable)
-		fprintf(file, "data: %s/data\nmount: %s/mnt\ntls: \"%s\"\n", name, name, name);
+		fprintf(file, "data: %s/data\nmount: %s/mnt\nspool: %s/spool\ntls: \"%s\"\n", name, name, name, name);
 	else
-		fputs("data: /var/lib/clog\nmount: /mnt/clog\nallow-other: yes\nmode: 660\ntls: /etc/clog\n", file);
+		fputs("data: /var/lib/clog\nmount: /mnt/clog\nspool: /var/spool/clog/member\n"
+		      "allow-other: yes\nmode: 660\ntls: /etc/clog\n",
+		      file);
 	print_address(file, "peer", member, PEER);
 	print_address(file, "grpc", member, GRPC);
 	print_address(file, plan->dashboard ? "http" : "#http", member, HTTP);

@@ -2,23 +2,22 @@
  *
  * It is stopped, replaced and watched as clogd is (cmd/lifecycle/). */
 #include "base/auth/auth.h"
+#include "base/channel/channel.h"
 #include "base/error/error.h"
 #include "base/fileset/fileset.h"
 #include "base/observe/observe.h"
 #include "base/tls/tls.h"
 #include "base/turn/turn.h"
 #include "client/client.h"
-#include "cmd/commands/fstab.h"
+#include "cmd/commands/mount_metrics.h"
+#include "cmd/commands/mount_options.h"
 #include "cmd/commands/mount_wait.h"
 #include "cmd/lifecycle/background.h"
 #include "cmd/lifecycle/handover.h"
 #include "cmd/lifecycle/notify.h"
 #include "cmd/lifecycle/signals.h"
-#include "cmd/options/owner.h"
-#include "cmd/options/writing.h"
 #include "cmd/tool/clog.h"
 #include "cmd/tool/remote.h"
-#include "cmd/tool/syntax.h"
 #include "cmd/tool/target.h"
 #include "fs/fs.h"
 
@@ -30,7 +29,9 @@
 #include <unistd.h>
 
 #define LOOK_MS 1000u
-#define TARGET_WORDS 6u /* --server, --tls and --token-file, with their values */
+/* How long a mount with a spool waits for a server before it goes without: a new one, and one with open files. */
+#define NEW_MOUNT_WAIT_MS 1000U
+#define OLD_MOUNT_WAIT_MS 2000U
 
 /* What follows the present mount. */
 enum sequel {
@@ -42,11 +43,9 @@ enum sequel {
 
 struct mounted {
 	struct remote remote;
-	struct auth_policy auth;
-	struct fs_options options;
+	struct mount_options told;
 	const char *tls_folder; /* empty: none */
-	bool only_checks;
-	bool waits; /* for its first server, without a limit */
+	struct mount_metrics metrics;
 	struct fs *fs;
 	struct handover handover;
 	_Atomic uint64_t
@@ -59,80 +58,6 @@ struct mounted {
 	bool lost;   /* server_lost is the last event about servers */
 	bool ending, unmounted;
 };
-
-static int take_option(struct mounted *mounted, int found, char *const argv[], struct clog_error *err)
-{
-	int rc = 0;
-	switch (found) {
-	case OPTION_MOUNT_ALLOW_OTHER:
-		mounted->options.allow_other = syntax_on;
-		break;
-	case OPTION_MOUNT_READ_ONLY:
-		mounted->options.read_only = syntax_on;
-		break;
-	case OPTION_MOUNT_STALE_KEYS:
-		mounted->options.stale_keys = syntax_on;
-		break;
-	case OPTION_MOUNT_FSNAME:
-		mounted->options.source = optarg;
-		break;
-	case OPTION_MOUNT_CHECK:
-		mounted->only_checks = true;
-		break;
-	case OPTION_MOUNT_OWNER:
-		rc = owner_parse(optarg, "--owner", &mounted->auth.owner, &mounted->auth.group, err);
-		break;
-	case OPTION_MOUNT_MODE:
-		rc = owner_parse_mode(optarg, "--mode", &mounted->auth.mode, err);
-		break;
-	case OPTION_MOUNT_APPEND_TIMEOUT:
-		rc = writing_parse_timeout(optarg, "--append-timeout", &mounted->options.append_timeout_ms, err);
-		break;
-	case OPTION_MOUNT_LONG_LINES:
-		rc = writing_parse_long_lines(optarg, "--long-lines", &mounted->options.split_long_lines, err);
-		break;
-	case OPTION_MOUNT_INOTIFY:
-		mounted->options.inotify = syntax_on;
-		break;
-	case OPTION_MOUNT_GUARD:
-		mounted->options.guard = syntax_on ? FS_GUARD_YES : FS_GUARD_NO;
-		break;
-	case OPTION_MOUNT_WAIT:
-		mounted->waits = syntax_on;
-		break;
-	default:
-		return clog_refuse_option(found, argv, err);
-	}
-	return rc == 0 ? CLOG_OK : CLOG_USAGE;
-}
-
-static int take_words(struct mounted *mounted, int argc, char *argv[], struct clog_error *err)
-{
-	mounted->auth = (struct auth_policy){.owner = geteuid(), .group = getegid(), .mode = 0644};
-	mounted->options = (struct fs_options){.auth = &mounted->auth, .guard = FS_GUARD_YES, .inotify = true};
-	mounted->options.linger_ms = FS_LINGER_MS;
-	mounted->options.is_client = true;
-	mounted->options.device = *fstab_device() >= 0 ? *fstab_device() : 0;
-	mounted->waits = mount_wait_is_usual();
-	optind = 0;
-	for (int found; (found = syntax_next(COMMAND_MOUNT, argc, argv)) != -1;) {
-		const int status = take_option(mounted, found, argv, err);
-		if (status != CLOG_OK)
-			return status;
-	}
-	if (argc == optind)
-		return clog_refuse_as(err, REFUSAL_USAGE_OF_WORD, "missing mount point");
-	if (argc - optind > 1)
-		return clog_correct(err,
-		                    "expected one mount point, but got '%s' and '%s'; name the server with --server",
-		                    argv[optind], argv[optind + 1]);
-	mounted->options.folder = argv[optind];
-	if (mounted->auth.owner != geteuid() && !mounted->options.allow_other)
-		return clog_refuse(
-			err,
-			"--owner needs --allow-other: without it, only the user who runs clog can access the mount");
-	return CLOG_OK;
-}
 
 static void end(struct mounted *mounted, enum sequel sequel)
 {
@@ -187,7 +112,7 @@ static bool notice_replaced(struct mounted *mounted)
 		*mounted->cluster = state.cluster;
 	if (!remote_replaced(&mounted->remote) && (state.cluster == 0 || state.cluster == *mounted->cluster))
 		return false;
-	observe_event(OBSERVE_WARNING, "cluster_replaced", OBSERVE_TEXT("folder", mounted->options.folder));
+	observe_event(OBSERVE_WARNING, "cluster_replaced", OBSERVE_TEXT("folder", mounted->told.fs.folder));
 	*mounted->cluster = 0;
 	return true;
 }
@@ -196,10 +121,10 @@ static bool notice_replaced(struct mounted *mounted)
 static void report_servers(struct mounted *mounted, const char *reason)
 {
 	if (reason != NULL && !mounted->lost)
-		observe_event(OBSERVE_WARNING, "server_lost", OBSERVE_TEXT("folder", mounted->options.folder),
+		observe_event(OBSERVE_WARNING, "server_lost", OBSERVE_TEXT("folder", mounted->told.fs.folder),
 		              OBSERVE_TEXT("reason", reason));
 	if (reason == NULL && mounted->lost)
-		observe_event(OBSERVE_INFO, "server_found", OBSERVE_TEXT("folder", mounted->options.folder));
+		observe_event(OBSERVE_INFO, "server_found", OBSERVE_TEXT("folder", mounted->told.fs.folder));
 	mounted->lost = reason != NULL;
 }
 
@@ -235,7 +160,7 @@ static void look(uv_timer_t *timer)
 
 static struct fs_left *left_of(struct mounted *mounted)
 {
-	return handover_at(&mounted->handover, mounted->options.folder);
+	return handover_at(&mounted->handover, mounted->told.fs.folder);
 }
 
 /* A new client knows no readers, and open files would take theirs for removed. This needs a leader, and waits for one. */
@@ -250,6 +175,13 @@ static void find_readers(struct mounted *mounted, const struct fs_left *left)
 	}
 }
 
+static bool is_unreached(const struct mounted *mounted)
+{
+	struct service_state state;
+	client_state(mounted->remote.clients[0], &state);
+	return state.unreached;
+}
+
 /* Mounts, or goes on with the mount that the previous process has left, and tells those who wait for that. */
 static int start(struct mounted *mounted, struct clog_error *err)
 {
@@ -260,14 +192,18 @@ static int start(struct mounted *mounted, struct clog_error *err)
 		handover_drop(&mounted->handover, 0);
 	else
 		find_readers(mounted, left_of(mounted));
-	mounted->options.left = left_of(mounted);
+	mounted->told.fs.left = left_of(mounted);
 	int rc = signals_open(&mounted->signals, &remote->loop, take_signal, mounted, err);
 	if (rc == 0)
-		rc = fs_mount(&mounted->fs, &remote->loop, remote->service, &mounted->options, take_end, mounted, err);
+		rc = mount_metrics_open(&mounted->metrics, &remote->loop, mounted->told.metrics, err);
+	if (rc == 0)
+		rc = fs_mount(&mounted->fs, &remote->loop, remote->service, &mounted->told.fs, take_end, mounted, err);
 	if (rc != 0)
 		return rc;
-	mounted->options.device = 0;
-	if (mounted->options.allow_other && auth_all_users_consume(&mounted->auth))
+	mounted->told.fs.device = 0;
+	if (*mounted->cluster == 0 && is_unreached(mounted)) /* it shows the logs of its spool */
+		*mounted->cluster = fs_spool_cluster();
+	if (mounted->told.fs.allow_other && auth_all_users_consume(&mounted->told.auth))
 		observe_event(
 			OBSERVE_WARNING, "queues_open",
 			OBSERVE_TEXT("reason", AUTH_ALL_USERS_CONSUME "credentials that lack the right 'consume'"));
@@ -313,6 +249,7 @@ static int run(struct mounted *mounted, struct clog_error *err)
 		stop(mounted);
 	}
 	signals_close(&mounted->signals);
+	mount_metrics_close(&mounted->metrics);
 	errand_close();
 	turn_close();
 	notify_close(&mounted->notify);
@@ -320,10 +257,19 @@ static int run(struct mounted *mounted, struct clog_error *err)
 	return rc == 0 ? CLOG_OK : CLOG_FAILED;
 }
 
+/* A spool lets a mount go without a server, unless a reader's files are open: those need find_readers. */
+static uint32_t wait_ms(struct mounted *mounted)
+{
+	const struct fs_left *const left = left_of(mounted);
+	if (mounted->told.fs.spool.folder == NULL || (left != NULL && fs_left_reader_log(left, 0, &(uint32_t){0})))
+		return 0;
+	return left != NULL ? OLD_MOUNT_WAIT_MS : NEW_MOUNT_WAIT_MS;
+}
+
 /* A mount that is left to this process outlasts an outage: its users wait with it for a server. */
 static int connect_to(struct mounted *mounted, const struct target *target, struct clog_error *err)
 {
-	const bool waits = left_of(mounted) != NULL || (mounted->waits && !mounted->only_checks);
+	const bool waits = left_of(mounted) != NULL || (mounted->told.waits && !mounted->told.only_checks);
 	for (const char *reason = target->servers;; reason = err->text) {
 		if (waits)
 			mount_wait_report(reason);
@@ -336,13 +282,15 @@ static int connect_to(struct mounted *mounted, const struct target *target, stru
 }
 
 /* Connects, and serves one mount to its end. A stop during the wait is no failure. */
-static int connect_and_run(struct mounted *mounted, const struct target *target, struct clog_error *err)
+static int connect_and_run(struct mounted *mounted, const struct target *whole, struct clog_error *err)
 {
+	struct target target = *whole;
+	target.goes_without_ms = wait_ms(mounted);
 	/* An unusable folder is reported now, and not when the servers are back. */
-	if (mounted->waits && left_of(mounted) == NULL && mounted->options.device == 0 &&
-	    fs_check(mounted->options.folder, false, err) != 0)
+	if (mounted->told.waits && left_of(mounted) == NULL && mounted->told.fs.device == 0 &&
+	    fs_check(mounted->told.fs.folder, false, err) != 0)
 		return CLOG_FAILED;
-	int status = connect_to(mounted, target, err);
+	int status = connect_to(mounted, &target, err);
 	if (status == CLOG_OK) {
 		status = run(mounted, err);
 		remote_close(&mounted->remote);
@@ -360,7 +308,7 @@ static int serve(struct mounted *mounted, const struct target *target, char **ar
 	int status = CLOG_OK;
 	signal(SIGHUP, SIG_IGN);
 	handover_begin(&mounted->handover, arguments);
-	handover_select(&mounted->handover, &mounted->options.folder, 1);
+	handover_select(&mounted->handover, &mounted->told.fs.folder, 1);
 	signals_hold(left_of(mounted) != NULL);
 	if (left_of(mounted) != NULL)
 		fs_left_requeue(left_of(mounted)); /* it may be long until a server answers */
@@ -385,51 +333,27 @@ static int serve(struct mounted *mounted, const struct target *target, char **ar
 /* A mount of clog at the folder counts as the one to be replaced. */
 static int check(struct mounted *mounted, const struct target *target, struct clog_error *err)
 {
-	if (fs_check(mounted->options.folder, true, err) != 0)
+	const struct fs_options *const told = &mounted->told.fs;
+	struct sockaddr_storage address;
+	if (fs_check(told->folder, true, err) != 0 ||
+	    (told->spool.folder != NULL && fs_check_spool(told->spool.folder, told->folder, true, err) != 0) ||
+	    (mounted->told.metrics != NULL && channel_look_up(mounted->told.metrics, &address, err) != 0))
 		return CLOG_FAILED;
 	const int status = remote_open(&mounted->remote, target, 1, err);
-	if (status == CLOG_OK)
-		remote_close(&mounted->remote);
-	return status;
-}
-
-/* The command line for the next program: argv with the target put back. The caller frees the list. NULL: no memory. */
-static char **arguments_of(const struct target *target, int argc, char *argv[])
-{
-	const char *const words[TARGET_WORDS] = {"--server",         target->servers, "--tls",
-	                                         target->tls_folder, "--token-file",  target->token_file};
-	char **const arguments = calloc(1 + TARGET_WORDS + (size_t)argc + 1, sizeof *arguments);
-	if (arguments == NULL)
-		return NULL;
-	size_t count = 0;
-	arguments[count++] = program_invocation_name;
-	arguments[count++] = argv[0];
-	for (size_t i = 0; i < TARGET_WORDS; i++)
-		if (words[i | 1] != NULL)
-			arguments[count++] = (char *)words[i];
-	memcpy(arguments + count, argv + 1, (size_t)(argc - 1) * sizeof *argv);
-	return arguments;
-}
-
-/* What status/config shows. */
-static char *config_of(const struct target *target)
-{
-	char *text;
-	const char *const tls = target->tls_folder, *const token = target->token_file;
-	if (asprintf(&text, "server: %s\n%s%s%s%s%s%s", target->servers, tls != NULL ? "tls: " : "",
-	             tls != NULL ? tls : "", tls != NULL ? "\n" : "", token != NULL ? "token-file: " : "",
-	             token != NULL ? token : "", token != NULL ? "\n" : "") < 0)
-		return NULL;
-	return text;
+	if (status != CLOG_OK)
+		return status;
+	remote_close(&mounted->remote);
+	handover_tell_spool(told->spool.folder);
+	return CLOG_OK;
 }
 
 int clog_mount(const struct target *target, int argc, char *argv[], struct clog_error *err)
 {
 	static struct mounted mounted;
-	int status = take_words(&mounted, argc, argv, err);
+	int status = mount_options_read(&mounted.told, argc, argv, err);
 	if (status != CLOG_OK)
 		return status;
-	fileset_avoid(mounted.options.folder);
+	fileset_avoid(mounted.told.fs.folder);
 	struct target whole = *target;
 	char found[NEARBY_SERVERS_SIZE];
 	/* The mount stays with the servers that it finds now, also in the next program. */
@@ -441,9 +365,9 @@ int clog_mount(const struct target *target, int argc, char *argv[], struct clog_
 		whole.search = false;
 		remote_close(&mounted.remote);
 	}
-	char *const config = config_of(&whole);
-	char **const arguments = arguments_of(&whole, argc, argv);
-	mounted.options.config = config;
+	char *const config = mount_options_config(&mounted.told, &whole);
+	char **const arguments = mount_options_arguments(&whole, argc, argv);
+	mounted.told.fs.config = config;
 	mounted.tls_folder = whole.tls_folder != NULL ? whole.tls_folder : "";
 	whole.patient = true;
 	whole.gives_up = signals_stop_pending;
@@ -453,7 +377,7 @@ int clog_mount(const struct target *target, int argc, char *argv[], struct clog_
 		clog_error_set(err, -ENOMEM, "out of memory");
 		status = CLOG_FAILED;
 	} else {
-		status = mounted.only_checks ? check(&mounted, &whole, err) : serve(&mounted, &whole, arguments, err);
+		status = mounted.told.only_checks ? check(&mounted, &whole, err) : serve(&mounted, &whole, arguments, err);
 	}
 	free(arguments);
 	free(config);

@@ -1,6 +1,7 @@
 /* The log and the cluster, as a server knows them. */
 #include "base/error/error.h"
 #include "client/client.h"
+#include "cmd/commands/local_spools.h"
 #include "cmd/commands/members_text.h"
 #include "cmd/commands/mount_caveats.h"
 #include "cmd/commands/reader_notes.h"
@@ -183,12 +184,13 @@ static int print(struct remote *remote, const char *caveats, bool json, struct c
 	return status;
 }
 
-/* The row about lines that wait in `buffered` comes last. It matters also to somebody who reads a pipe. */
-static void warn_of_backlog(const char *lines)
+/* The rows about the spool, and about lines that wait in `buffered`, matter also to somebody who reads a pipe. */
+static void warn_of_lines(const char *lines)
 {
-	const char *const row = strstr(lines, "buffered: ");
-	if (row != NULL)
-		(void)fprintf(stderr, "clog: %.*s\n", (int)strcspn(row, "\n"), row);
+	for (size_t size; (size = strcspn(lines, "\n")) > 0; lines += size + (lines[size] != '\0'))
+		if (strncmp(lines, "buffered: ", strlen("buffered: ")) == 0 ||
+		    strncmp(lines, "spool: ", strlen("spool: ")) == 0)
+			(void)fprintf(stderr, "clog: %.*s\n", (int)size, lines);
 }
 
 /* Prints the status with the caveats of the server's mount, and of all mounts that cannot lock for the cluster. */
@@ -202,16 +204,17 @@ static int print_with_caveats(struct remote *remote, bool json, struct clog_erro
 		return clog_fail(err, -ENOMEM, "out of memory");
 	service_state(remote->service, &state);
 	(void)fputs(client_mount_caveats(remote->clients[0]), stream);
+	(void)fputs(local_spools(), stream);
 	mount_caveats_print(remote, state.level, stream);
 	const int status = fclose(stream) == 0 ? print(remote, caveats, json, err)
 	                                       : clog_fail(err, -ENOMEM, "out of memory");
-	free(caveats);
 	if (!json && !output_is_for_people()) {
 		mount_caveats_warn(remote, state.level);
-		warn_of_backlog(client_mount_caveats(remote->clients[0]));
+		warn_of_lines(caveats != NULL ? caveats : "");
 		if (are_ids_filling(&state))
 			(void)fprintf(stderr, "clog: append ids: " IDS_FILLING "\n", state.id_count, state.id_max);
 	}
+	free(caveats);
 	return status;
 }
 

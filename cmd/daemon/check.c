@@ -70,6 +70,8 @@ int check_run(struct options *options, struct places *places, char **arguments)
 	if (status == 0)
 		status = check(options, places, replaced != 0 ? replaced : running_asker(arguments), &err);
 	alarm(0);
+	if (status == 0 && replaced == 0 && options->mount_count > 0)
+		handover_tell_spool(options->spool);
 	const int failure = status < 0 ? EXIT_OPTIONS : EXIT_FAILURE;
 	if (status == 0 && replaced != 0)
 		status = reload_replace(replaced, options->data, &err);

@@ -3,11 +3,15 @@
 #include "base/auth/auth.h"
 #include "base/error/advice.h"
 #include "base/error/error.h"
+#include "cluster/cluster.h"
 #include "cmd/daemon/folders.h"
 #include "cmd/options/options.h"
 #include "fs/fs.h"
 
 #include <errno.h>
+
+/* The free bytes that a member needs to go on appending: those that it leaves free, and two more segments. */
+#define MEMBER_ROOM_SIZE (3 * (uint64_t)CLUSTER_RESERVE_SIZE)
 
 static void take_end(void *arg)
 {
@@ -58,6 +62,7 @@ static int mount_at(struct places *places, size_t number, struct uv_loop_s *loop
 		.split_long_lines = told->split_long_lines,
 		.inotify = !told->without_inotify,
 		.stale_keys = told->stale_keys,
+		.spool = {told->spool, told->spool_size, told->data, MEMBER_ROOM_SIZE},
 		.left = handover_at(&places->handover, told->mounts[number]),
 	};
 	place->places = places;
@@ -83,7 +88,7 @@ bool places_drain(struct places *places, void (*accepted)(void *arg), void *arg)
 	return handover_drain(&places->handover, mounts, CONFIG_MOUNTS_MAX, accepted, arg);
 }
 
-bool places_are_due(const struct places *places)
+bool places_are_due(struct places *places)
 {
 	struct fs *mounts[CONFIG_MOUNTS_MAX];
 	list(places, mounts);

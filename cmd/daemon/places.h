@@ -45,6 +45,6 @@ void places_end(struct places *places, bool leave);
 
 /* handover_drain and handover_is_due for all mounts. */
 bool places_drain(struct places *places, void (*accepted)(void *arg), void *arg);
-bool places_are_due(const struct places *places);
+bool places_are_due(struct places *places);
 
 #endif

@@ -134,6 +134,8 @@ int preflight_run(const struct options *options, struct handover *handover, pid_
 		status = check_successor(options, asker, running, &ports[PEER], err);
 	if (status == 0)
 		status = ports_check(ports, PORT_COUNT, running, err);
+	for (size_t i = 0; i < options->mount_count && options->spool != NULL && status == 0; i++)
+		status = fs_check_spool(options->spool, options->mounts[i], running != 0, err);
 	/* Skip inherited mounts: nothing serves them yet, so any access would block. */
 	for (size_t i = 0; i < options->mount_count && status == 0; i++)
 		if (handover_at(handover, options->mounts[i]) == NULL)

@@ -73,8 +73,11 @@ static int await_next(pid_t pid, int process, int maps, int notices, const char 
 		if (poll(&(struct pollfd){.fd = process, .events = POLLIN}, 1, LOOK_MS) > 0)
 			return clog_error_set(err, -ESRCH, "process %d has exited; see its log for the reason",
 			                      (int)pid);
-		if (notice_receive(notices, pid, cause, sizeof cause) &&
-		    uv_hrtime() - begun_ns >= RELOAD_DRAIN_S * SECOND_NS)
+		const bool has_notice = notice_receive(notices, pid, cause, sizeof cause);
+		if (has_notice && strncmp(cause, NOTICE_REFUSED, strlen(NOTICE_REFUSED)) == 0)
+			return clog_error_set(err, -EBUSY, "cannot reload: %s; process %d serves on",
+			                      cause + strlen(NOTICE_REFUSED), (int)pid);
+		if (has_notice && uv_hrtime() - begun_ns >= RELOAD_DRAIN_S * SECOND_NS)
 			return clog_error_set(err, -EBUSY,
 			                      "cannot reload now: %s; process %d serves on, and reloads once they are "
 			                      "appended",

@@ -152,6 +152,8 @@ void handover_save_leases(struct handover *handover)
 
 /* ---- Handing over to the next process ---- */
 
+#define ASKS_SPOOL "CLOG_HANDOVER_ASKS" /* in the environment of a check; older versions ignore it */
+#define REFUSAL_COUNT 15U /* times that a refusal is sent again, since 0.7.0's --reload ignores early notices */
 #define POSTPONED "the reload is postponed so that pending writes do not fail; "
 
 struct handover_check {
@@ -159,6 +161,7 @@ struct handover_check {
 	struct handover *handover; /* NULL: the check was cancelled */
 	void (*accepted)(void *arg);
 	void *arg;
+	int answer; /* a file in memory: the check's stdout */
 };
 
 static void refuse(const struct handover *handover, const char *reason)
@@ -169,7 +172,27 @@ static void refuse(const struct handover *handover, const char *reason)
 
 static void freed(uv_handle_t *process)
 {
+	close(((struct handover_check *)process)->answer);
 	free(process);
+}
+
+void handover_tell_spool(const char *spool)
+{
+	if (spool != NULL && getenv(ASKS_SPOOL) != NULL)
+		(void)!write(STDOUT_FILENO, spool, strlen(spool));
+}
+
+/* Returns a copy of the environment that asks for the spool, or NULL if out of memory. The caller frees it. */
+static char **with_question(void)
+{
+	static char question[] = ASKS_SPOOL "=spool";
+	size_t count = 0;
+	while (environ[count] != NULL)
+		count++;
+	char **const list = calloc(count + 2, sizeof *list);
+	if (list != NULL)
+		*(char **)mempcpy(list, environ, count * sizeof *list) = question;
+	return list;
 }
 
 static void exited(uv_process_t *process, int64_t status, int signal_number)
@@ -179,6 +202,8 @@ static void exited(uv_process_t *process, int64_t status, int signal_number)
 	if (check->handover == NULL)
 		return;
 	check->handover->check = NULL;
+	const ssize_t size = pread(check->answer, check->handover->next_spool, sizeof check->handover->next_spool - 1, 0);
+	check->handover->next_spool[size > 0 ? size : 0] = '\0';
 	if (status == 0 && signal_number == 0)
 		check->accepted(check->arg);
 	else
@@ -208,15 +233,20 @@ void handover_check(struct handover *handover, struct uv_loop_s *loop, void (*ac
 	if (handover->check != NULL)
 		return;
 	handover->postponed = false;
-	char **const arguments = with_check(handover->arguments);
+	handover->refusal_count = 0;
+	char **const arguments = with_check(handover->arguments), **const environment = with_question();
 	struct handover_check *const check = malloc(sizeof *check);
-	int rc = handover->program == NULL || arguments == NULL || check == NULL ? -ENOMEM : 0;
+	const bool has_memory = handover->program != NULL && arguments != NULL && environment != NULL && check != NULL;
+	const int answer = has_memory ? memfd_create("clog-check", MFD_CLOEXEC) : -1;
+	int rc = !has_memory ? -ENOMEM : answer < 0 ? -errno : 0;
 	if (rc == 0) {
-		*check = (struct handover_check){.handover = handover, .accepted = accepted, .arg = arg};
-		uv_stdio_container_t streams[] = {
-			{.flags = UV_IGNORE}, {.flags = UV_IGNORE}, {.flags = UV_INHERIT_FD, .data.fd = STDERR_FILENO}};
+		*check = (struct handover_check){.handover = handover, .accepted = accepted, .arg = arg, .answer = answer};
+		uv_stdio_container_t streams[] = {{.flags = UV_IGNORE},
+		                                  {.flags = UV_INHERIT_FD, .data.fd = answer},
+		                                  {.flags = UV_INHERIT_FD, .data.fd = STDERR_FILENO}};
 		const uv_process_options_t options = {.file = handover->program,
 		                                      .args = arguments,
+		                                      .env = environment,
 		                                      .exit_cb = exited,
 		                                      .stdio = streams,
 		                                      .stdio_count = 3};
@@ -228,6 +258,7 @@ void handover_check(struct handover *handover, struct uv_loop_s *loop, void (*ac
 	} else {
 		free(check);
 	}
+	free(environment);
 	free(arguments);
 	if (rc != 0)
 		refuse(handover, uv_strerror(rc));
@@ -246,7 +277,8 @@ bool handover_drain(struct handover *handover, struct fs *const *mounts, size_t 
 {
 	struct clog_error err = {0};
 	char reason[sizeof err.text + sizeof POSTPONED];
-	const int obstacle = find_obstacle(mounts, count, &err);
+	const bool is_refused = fs_spool_obstacle(handover->next_spool, &err) != 0;
+	const int obstacle = is_refused ? -EBUSY : find_obstacle(mounts, count, &err);
 	bool is_drained = obstacle == 0;
 	for (size_t i = 0; i < count; i++) {
 		if (mounts[i] != NULL && obstacle != 0)
@@ -256,15 +288,26 @@ bool handover_drain(struct handover *handover, struct fs *const *mounts, size_t 
 	}
 	if (obstacle == 0)
 		return is_drained;
+	if (is_refused) {
+		refuse(handover, err.text);
+		(void)snprintf(handover->refusal, sizeof handover->refusal, NOTICE_REFUSED "%s", err.text);
+		handover->refusal_count = REFUSAL_COUNT;
+		notice_send(handover->refusal);
+		return false;
+	}
 	handover->postponed = true;
 	snprintf(reason, sizeof reason, POSTPONED "%s", err.text);
 	observe_event(OBSERVE_WARNING, "handover_postponed", OBSERVE_TEXT("reason", reason));
 	return false;
 }
 
-bool handover_is_due(const struct handover *handover, struct fs *const *mounts, size_t count)
+bool handover_is_due(struct handover *handover, struct fs *const *mounts, size_t count)
 {
 	struct clog_error err = {0};
+	if (handover->refusal_count > 0) {
+		handover->refusal_count--;
+		notice_send(handover->refusal);
+	}
 	if (!handover->postponed)
 		return false;
 	const int obstacle = find_obstacle(mounts, count, &err);

@@ -12,6 +12,7 @@
 #define CLOG_CMD_LIFECYCLE_HANDOVER_H
 
 #include "base/buffer/buffer.h"
+#include "base/error/error.h"
 #include "cmd/options/config.h"
 #include "fs/fs.h"
 
@@ -19,7 +20,6 @@
 #include <stddef.h>
 #include <stdint.h>
 
-struct clog_error;
 struct handover_check;
 struct uv_loop_s;
 
@@ -31,6 +31,9 @@ struct handover {
 	int applied;  /* the memfd with the 64-bit word that the next process inherits; -1: none */
 	struct buffer leases;         /* from the previous process, or for the next (http_options.leases) */
 	struct handover_check *check; /* the running --check of the new binary; NULL: none */
+	char next_spool[CONFIG_PATH_SIZE]; /* that the last check has named; empty: none */
+	char refusal[2 * CLOG_ERROR_TEXT_SIZE]; /* the notice of the last one, */
+	unsigned refusal_count;            /* and how often to send it again */
 	bool postponed;               /* an accepted hand-over waits for an outage to end; handover_check resets this */
 };
 
@@ -56,13 +59,17 @@ void handover_save_leases(struct handover *handover);
 /* Runs the binary at this program's path with --check, unless a check is already running. If it accepts the options,
  * calls accepted(arg) on the loop. Otherwise logs the event handover_refused; the reason is on stderr. */
 void handover_check(struct handover *handover, struct uv_loop_s *loop, void (*accepted)(void *arg), void *arg);
+/* Call at the end of a --check that has succeeded: tells the process that has started it, if one has, which spool this
+ * program would use. NULL: none. */
+void handover_tell_spool(const char *spool);
 /* Call from accepted(): returns true if the mounts can be left now without a loss. Otherwise accepted(arg) is called
- * again in a moment, or the hand-over is postponed with an event, and the mounts serve on. NULL stands for no mount. */
+ * again in a moment, or the hand-over is postponed with an event, and the mounts serve on. It is refused if the new
+ * binary would leave files of spool/ behind. NULL stands for no mount. */
 bool handover_drain(struct handover *handover, struct fs *const *mounts, size_t count, void (*accepted)(void *arg),
                     void *arg);
 /* Call about once a second: whether a postponed hand-over can now begin again, with handover_check. While lines of
  * `buffered` hold it up, tells `clogd --reload` the cause (notice.h). */
-bool handover_is_due(const struct handover *handover, struct fs *const *mounts, size_t count);
+bool handover_is_due(struct handover *handover, struct fs *const *mounts, size_t count);
 /* Kills a running check, without a callback or an event. */
 void handover_cancel(struct handover *handover);
 /* The first stores copies of a mount's descriptors in systemd, for the process that it starts if this one crashes. The

@@ -9,6 +9,8 @@
 #include <stddef.h>
 #include <sys/types.h>
 
+#define NOTICE_REFUSED "refused: " /* begins the text if the hand-over will not begin later, either */
+
 /* Sends a text about this process, if a process of the same user listens. Never waits. */
 void notice_send(const char *text);
 /* Returns a descriptor that becomes readable when that process sends a text, or -1. The caller closes it. */

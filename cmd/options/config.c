@@ -53,7 +53,8 @@ static const cyaml_schema_value_t mount_entry = {
 		SWITCH("stale-keys", stale_keys), TEXT("kafka", kafka), TEXT("kafka-advertise", kafka_advertise),      \
 		TEXT("kafka-partitions", kafka_partitions), SWITCH("kafka-auto-create", kafka_auto_create),            \
 		TEXT("kafka-retention", kafka_retention), TEXT("plaintext-from", plaintext_from),                      \
-		TEXT("level", level), TEXT("memory", memory), CYAML_FIELD_END
+		TEXT("level", level), TEXT("memory", memory), TEXT("spool", spool), TEXT("spool-size", spool_size),    \
+		CYAML_FIELD_END
 static const cyaml_schema_field_t fields[] = {FIELDS(TEXT(MOUNTS_KEY, mount[0]))};
 static const cyaml_schema_field_t list_fields[] = {FIELDS(CYAML_FIELD_SEQUENCE(
 	MOUNTS_KEY, CYAML_FLAG_OPTIONAL, struct config, mount, &mount_entry, 1, CONFIG_MOUNTS_MAX))};

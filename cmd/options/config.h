@@ -57,6 +57,8 @@ struct config {
 	char mode[CONFIG_MODE_SIZE];
 	char append_timeout[CONFIG_NAME_SIZE];
 	char memory[CONFIG_NAME_SIZE];
+	char spool[CONFIG_PATH_SIZE];
+	char spool_size[CONFIG_NAME_SIZE];
 	char long_lines[CONFIG_NAME_SIZE];
 	char level[CONFIG_NAME_SIZE];
 };

@@ -22,7 +22,7 @@
 enum key { DATA, MOUNT, NAME, PEER, ADVERTISE, JOIN, TLS, TLS_MIN, GRPC, HTTP, HTTP_NAME, JWT_KEYS, JWT_ISSUER, JWT_AUDIENCE,
 	JWT_ANY_AUDIENCE, TRACE, TRACE_SAMPLE, BOOTSTRAP, GUARD, ALLOW_OTHER, OWNER, MODE, APPEND_TIMEOUT, LONG_LINES, INOTIFY,
 	STALE_KEYS, KAFKA, KAFKA_ADVERTISE, KAFKA_PARTITIONS, KAFKA_RETENTION, KAFKA_AUTO_CREATE, PLAINTEXT_FROM, LEVEL,
-	MEMORY, CONFIG, KEY_COUNT };
+	MEMORY, SPOOL, SPOOL_SIZE, CONFIG, KEY_COUNT };
 /* clang-format on */
 enum { HELP = KEY_COUNT, VERSION, CHECK, RELOAD, BACKGROUND, OPTION_COUNT };
 
@@ -37,6 +37,7 @@ static const struct option long_options[] = {
 	/* Abbreviations that released versions accept, and that later options would make ambiguous. */
 	[OPTION_COUNT] = {"b", optional_argument, NULL, LONG + BOOTSTRAP},
 	{"l", required_argument, NULL, LONG + LONG_LINES},
+	{"s", optional_argument, NULL, LONG + STALE_KEYS},
 	{NULL, 0, NULL, 0},
 };
 
@@ -69,6 +70,8 @@ static const size_t places[KEY_COUNT] = {
 	PLACE(PLAINTEXT_FROM, plaintext_from),
 	PLACE(LEVEL, level),
 	PLACE(MEMORY, memory),
+	PLACE(SPOOL, spool),
+	PLACE(SPOOL_SIZE, spool_size),
 };
 
 /* The texts that one source gives; NULL where it gives none. The last of MOUNT's is among the texts, too. */
@@ -196,6 +199,8 @@ static int check(enum key key, const char *text, const char *label, struct clog_
 		return writing_parse_timeout(text, label, &timeout_ms, err);
 	if (key == MEMORY)
 		return memory_of(text, label, &(size_t){0}, err);
+	if (key == SPOOL_SIZE)
+		return writing_parse_spool_size(text, label, &(uint64_t){0}, err);
 	if (key == LONG_LINES)
 		return writing_parse_long_lines(text, label, &split, err);
 	const size_t size = key == JWT_AUDIENCE || key == JWT_ISSUER ? CONFIG_AUDIENCE_SIZE : CONFIG_PATH_SIZE;
@@ -325,7 +330,7 @@ static int take_file(struct source *source, struct config *config, const char *p
 	/* clang-format off */
 	static const enum key checked[] = {NAME, PEER, ADVERTISE, JOIN, TLS_MIN, GRPC, HTTP, HTTP_NAME, OWNER, MODE,
 		APPEND_TIMEOUT, LONG_LINES, KAFKA, KAFKA_ADVERTISE, KAFKA_PARTITIONS, KAFKA_RETENTION, PLAINTEXT_FROM,
-		LEVEL, MEMORY};
+		LEVEL, MEMORY, SPOOL_SIZE};
 	/* clang-format on */
 	for (size_t i = 0; i < sizeof checked / sizeof checked[0]; i++) {
 		char label[CLOG_ERROR_TEXT_SIZE];
@@ -410,6 +415,10 @@ static void fill(struct options *options, const char *const texts[KEY_COUNT])
 	options->memory = texts[MEMORY];
 	if (texts[MEMORY] != NULL)
 		memory_of(texts[MEMORY], "", &options->memory_size, NULL);
+	options->spool = texts[SPOOL];
+	options->spool_size_text = texts[SPOOL_SIZE];
+	if (texts[SPOOL_SIZE] != NULL)
+		writing_parse_spool_size(texts[SPOOL_SIZE], "", &options->spool_size, NULL);
 	if (texts[LONG_LINES] != NULL)
 		writing_parse_long_lines(texts[LONG_LINES], "", &options->split_long_lines, NULL);
 }

@@ -62,6 +62,9 @@ struct options {
 	uint64_t append_timeout_ms;
 	const char *memory; /* NULL: not told */
 	size_t memory_size; /* its bytes; 0: no limit */
+	const char *spool;           /* a folder; NULL: none */
+	const char *spool_size_text; /* NULL: not told, and the next is 0 */
+	uint64_t spool_size;
 	bool split_long_lines;
 	bool without_inotify;
 	bool stale_keys;

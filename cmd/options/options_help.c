@@ -25,7 +25,7 @@ const char options_help[] =
 	"  --help, --version          print this help or the version\n"
 	"\n"
 	"More options, described in 'man clogd':\n"
-	"  mount    --append-timeout --guard --inotify --long-lines --stale-keys\n"
+	"  mount    --append-timeout --guard --inotify --long-lines --spool --spool-size --stale-keys\n"
 	"  Kafka    --kafka-advertise --kafka-auto-create --kafka-partitions --kafka-retention\n"
 	"  access   --http-name --plaintext-from --tls-min\n"
 	"           --jwt-any-audience --jwt-audience --jwt-issuer --jwt-keys\n"

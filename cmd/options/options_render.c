@@ -86,6 +86,8 @@ char *options_render(const struct options *options)
 	/* Write 0420 with four digits, because 420 in a file would be taken for the decimal form of 0644. */
 	fprintf(stream, options->mode == 0420 ? "mode: %04o\n" : "mode: %03o\n", (unsigned)options->mode);
 	write_text(stream, "memory", options->memory);
+	write_text(stream, "spool", options->spool);
+	write_text(stream, "spool-size", options->spool_size_text);
 	write_text(stream, "append-timeout", options->append_timeout);
 	write_text(stream, "long-lines", options->split_long_lines ? "split" : NULL);
 	fputs(options->without_inotify ? "inotify: no\n" : "", stream);

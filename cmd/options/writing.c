@@ -29,3 +29,13 @@ int writing_parse_long_lines(const char *text, const char *label, bool *split, s
 		return clog_error_set(err, -EINVAL, "%s must be 'refuse' or 'split', not '%s'", label, text);
 	return 0;
 }
+
+int writing_parse_spool_size(const char *text, const char *label, uint64_t *size, struct clog_error *err)
+{
+	struct clog_error cause;
+	if (service_parse_bytes(text, strlen(text), size, &cause) != 0)
+		return clog_error_set(err, -EINVAL, "%s must be a size: %s", label, cause.text);
+	if (*size < WRITING_SPOOL_SIZE_MIN)
+		return clog_error_set(err, -EINVAL, "%s must be at least 1MiB, not '%s'", label, text);
+	return 0;
+}

@@ -40,7 +40,7 @@ static void take_ready(void *arg, int status, const struct clog_error *cause)
 {
 	struct remote *const remote = arg;
 	remote->awaited--;
-	if (status == 0 || remote->status != 0)
+	if (status == 0 || remote->status != 0 || remote->err == NULL)
 		return;
 	remote->status = status;
 	*remote->err = *cause;
@@ -77,13 +77,17 @@ static int open_clients(struct remote *remote, const struct target *target, size
 		client_ready(remote->clients[i], take_ready, remote);
 	}
 	early_begin(remote, target);
-	for (const uint64_t notice_ms = uv_now(&remote->loop) + NOTICE_MS; remote->awaited > 0;) {
+	for (const uint64_t begin_ms = uv_now(&remote->loop); remote->awaited > 0;) {
 		const char *const cause = client_sentence(remote->clients[0]);
-		if (!quiet && !target->patient && uv_now(&remote->loop) >= notice_ms && cause[0] != '\0' &&
+		if (!quiet && !target->patient && uv_now(&remote->loop) >= begin_ms + NOTICE_MS && cause[0] != '\0' &&
 		    output_errors_are_for_people())
 			say_waiting(target, cause);
 		if (target->gives_up != NULL && target->gives_up())
 			return -ECANCELED;
+		if (target->goes_without_ms != 0 && uv_now(&remote->loop) >= begin_ms + target->goes_without_ms) {
+			remote->err = NULL; /* the clients go on connecting */
+			break;
+		}
 		uv_run(&remote->loop, UV_RUN_ONCE);
 	}
 	return remote->status;

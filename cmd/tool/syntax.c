@@ -62,6 +62,10 @@ static int scan(enum syntax_command command, int argc, char *argv[], const char 
 		if (options[*id].letter != 0 && has_arg == required_argument)
 			*letter++ = ':';
 	}
+	if (command == COMMAND_MOUNT) { /* abbreviations that later options have made ambiguous */
+		*name++ = (struct option){"m", required_argument, NULL, OPTION_MOUNT_MODE};
+		*name++ = (struct option){"s", optional_argument, NULL, OPTION_MOUNT_STALE_KEYS};
+	}
 	const int found = getopt_long(argc, argv, letters, names, NULL);
 	for (const int *id = first; *id > OPTION_NONE; id++)
 		if (found == options[*id].letter)

@@ -32,6 +32,7 @@ struct target {
 	bool waits;             /* set by a command that waits for a server, a leader and space without a limit */
 	bool patient;           /* set by a command that waits for a server even where nothing listens */
 	bool (*gives_up)(void); /* asked often during that wait, which fails once this is true; may be NULL */
+	uint32_t goes_without_ms; /* after which that wait succeeds without a server; 0: never */
 	struct early_plan early; /* set by a command that knows its first questions */
 };
 

@@ -71,7 +71,7 @@ static bool asks(struct fs *fs, const struct fuse_in_header *head, struct probe_
 {
 	const struct file_ops *const ops = node_ops(fs, head->nodeid);
 	*question = (struct probe_question){.caller = (pid_t)head->pid, .start = fs->streams_since != 0};
-	if (question->caller == 0)
+	if (question->caller == 0 || (ops->skips & FILE_SKIPS_CLUSTER))
 		return false;
 	if (head->opcode == FUSE_UNLINK && !process_is_known(question->caller))
 		return true;

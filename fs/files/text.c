@@ -193,6 +193,8 @@ static int render(struct fs *fs, uint64_t node, const struct auth_principal *pri
 		return render_errors(fs, principal, text, size);
 	case NODE_HELP:
 		return print(text, size, "%s", help_of_mount);
+	case NODE_SPOOL_STATUS:
+		return print(text, size, "%s", spool_status());
 	case NODE_HEALTH:
 		return render_health(fs, principal, text, size);
 	case NODE_METRICS:

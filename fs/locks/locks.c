@@ -216,7 +216,8 @@ void locks_flock(fuse_req_t req, fuse_ino_t node, struct fuse_file_info *file, i
 		reply_error(req, 0);
 		return;
 	}
-	if (node_kind(node) != NODE_BUFFERED) /* which is for loggers, and some of those lock out of habit */
+	/* These two are for loggers, and some of those lock out of habit. */
+	if (node_kind(node) != NODE_BUFFERED && node_kind(node) != NODE_SPOOL_FILE)
 		explain_warn(fs, fuse_req_ctx(req)->uid, node, NULL,
 		             "flock on this file excludes nobody on other mounts, and on 'append' nobody at all; for a "
 		             "lock in the whole cluster, lock a file in keys/");

@@ -28,6 +28,7 @@
 
 /* Since Linux 6.9 the kernel can be asked to send all unanswered requests again. Older headers lack the number. */
 #define NOTIFY_RESEND 7
+#define OPEN_PASSTHROUGH (1U << 7)
 
 /* The last message that libfuse has logged. Our errors quote it, because libfuse's calls fail without an errno. */
 static char complaint[256];
@@ -48,6 +49,18 @@ static ssize_t receive(int fd, void *buffer, size_t size, void *userdata)
 	return read(fd, buffer, size);
 }
 
+/* Names the backing file in the answer to an open or a creation, which libfuse 3.14 cannot. Both end in a struct
+ * fuse_open_out, whose last two words are the flags and, since Linux 6.9, that id. */
+static void add_backing(struct iovec *answer, int32_t backing)
+{
+	uint32_t words[2];
+	char *const place = (char *)answer->iov_base + answer->iov_len - sizeof words;
+	memcpy(words, place, sizeof words);
+	words[0] |= OPEN_PASSTHROUGH;
+	words[1] = (uint32_t)backing;
+	memcpy(place, words, sizeof words);
+}
+
 /* libfuse's hook for writing to /dev/fuse. Batches answers to writes, and captures the answer to FUSE_INIT. */
 static ssize_t send_answer(int fd, struct iovec *pieces, int count, void *userdata)
 {
@@ -55,6 +68,8 @@ static ssize_t send_answer(int fd, struct iovec *pieces, int count, void *userda
 	/* A notification (unique == 0) may come from another thread, so it must bypass the batch. */
 	if (((const struct fuse_out_header *)pieces[0].iov_base)->unique == 0 && fs->first_answer == NULL)
 		return writev(fd, pieces, count);
+	if (fs->spool.backing != 0 && count == 2)
+		add_backing(&pieces[1], fs->spool.backing);
 	if (fs->answers_write && answers_add(fs, pieces, count))
 		return (ssize_t)(pieces[0].iov_len + pieces[1].iov_len);
 	if (fs->first_answer == NULL)
@@ -228,6 +243,7 @@ static const struct handle_type *const handle_types[] = {&handle_append,
                                                          &handle_newer_text,
                                                          &handle_key,
                                                          &handle_keys,
+                                                         &handle_spool,
                                                          NULL};
 
 static int take_session(struct fs *fs, const struct fs_options *options)

@@ -8,6 +8,27 @@
 #include <string.h>
 #include <unistd.h>
 
+/* Linux 6.9's passthrough, which older headers lack: its flag in flags2, and the place of max_stack_depth. */
+#define PASSTHROUGH (1U << (37 - 32))
+#define STACK_DEPTH_PLACE (offsetof(struct fuse_init_out, flags2) + sizeof(uint32_t))
+
+bool handshake_offers_passthrough(const struct fs *fs)
+{
+	struct fuse_init_in offer;
+	memcpy(&offer, fs->keep.head->init + sizeof(struct fuse_in_header), sizeof offer);
+	return (offer.flags & FUSE_INIT_EXT) && (offer.flags2 & PASSTHROUGH);
+}
+
+/* Without KILLPRIV_V2 the kernel would ask for an extended attribute before each write. With it, the mount has to clear
+ * the set-user-ID bit of a file that is written, and no file here has one. */
+static void ask_for_passthrough(struct fuse_init_out *init)
+{
+	const uint32_t depth = 1; /* the backing files are on a filesystem that is not stacked itself */
+	init->flags |= FUSE_INIT_EXT | FUSE_HANDLE_KILLPRIV_V2;
+	init->flags2 |= PASSTHROUGH;
+	memcpy((char *)init + STACK_DEPTH_PLACE, &depth, sizeof depth);
+}
+
 /* Raises max_pages in the answer to FUSE_INIT: libfuse asks for just FS_PIECE_SIZE bytes, only 16 pages of 64 KiB.
  * Returns false if the kernel could still split a record's write, as before Linux 4.20. */
 static bool raise_pages(char answer[static KEEP_REQUEST_SIZE], uint32_t size)
@@ -56,6 +77,9 @@ static bool send_first(const struct fs *fs)
 	/* Beyond max_background the kernel delays releases, so a flock(2) could overtake the close that frees its lock.
 	 * The kernel lowers this number for an unprivileged mount. */
 	init.max_background = UINT16_MAX;
+	head->has_passthrough = fs->spool.spool != NULL && handshake_offers_passthrough(fs);
+	if (head->has_passthrough)
+		ask_for_passthrough(&init);
 	memcpy(answer + sizeof(struct fuse_out_header), &init, sizeof init);
 	head->sends_flock = true;
 	return write(fuse_session_fd(fs->session), answer, head->answer_size) == (ssize_t)head->answer_size;

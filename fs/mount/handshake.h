@@ -9,6 +9,8 @@
 int handshake_begin(struct fs *fs, struct clog_error *err);
 /* After a hand-over, replays the saved FUSE_INIT to libfuse. -EPROTO if its answer differs from the saved one. */
 int handshake_repeat(struct fs *fs);
+/* Whether the kernel can write to a backing file by itself. */
+bool handshake_offers_passthrough(const struct fs *fs);
 /* The minor version of the kernel's protocol. */
 uint32_t handshake_minor(const struct fs *fs);
 /* Notes that a program uses flock(2). clogd 0.4.0 would forget its lock and fail every further call, so this changes

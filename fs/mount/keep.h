@@ -164,6 +164,14 @@ FORMAT(keep_key, 24,
        AT(shown_inos, 0) && AT(is_outdated, 16) && AT(was_read_only, 17) && AT(is_unclaimed, 18) &&
                AT(makes_empty, 19));
 
+/* An open file of spool/. Its keep_file has the queue's number in `value`, and in `dirty` whether a sync has failed. */
+struct keep_spool {
+	uint64_t request; /* the FUSE number of the last write that came as a request, */
+	uint64_t begin;   /* and the queue's size before it */
+	int32_t backing;  /* the kernel's id of the queue, for passthrough; 0: none */
+};
+FORMAT(keep_spool, 24, AT(request, 0) && AT(begin, 8) && AT(backing, 16));
+
 /* The slot of an open file. The file handle that the kernel knows is derived from the slot's index. */
 struct keep_file {
 	uint32_t type; /* enum handle_kind; 0: the slot is free, or `dirty` has a tag such as KEEP_STREAM */
@@ -194,6 +202,7 @@ struct keep_file {
 		struct keep_stream stream;
 		struct keep_lock lock;
 		struct keep_key key;
+		struct keep_spool spool;
 		char lock_key[sizeof(struct acknowledgement)];
 	};
 };
@@ -211,7 +220,8 @@ struct keep_head {
 	uint32_t flags;                 /* KEEP_ALLOW_OTHER, KEEP_READ_ONLY */
 	uint32_t made, guarded, placed; /* as in struct folder */
 	uint32_t init_size, answer_size;
-	char init[KEEP_REQUEST_SIZE - sizeof(uint32_t)]; /* the kernel's FUSE_INIT request, with its capabilities */
+	char init[KEEP_REQUEST_SIZE - 2 * sizeof(uint32_t)]; /* the kernel's FUSE_INIT request, with its capabilities */
+	uint32_t has_passthrough;       /* the answer has asked for it, which only a mount with a spool does */
 	uint32_t sends_flock;           /* the kernel passes flock(2) to us; 0 if 0.4.0 or older has mounted */
 	char answer[KEEP_REQUEST_SIZE]; /* our answer to FUSE_INIT, which applies for the life of the mount */
 	char asked[KEEP_PATH_SIZE];     /* the mount point, as the options spell it */
@@ -220,8 +230,8 @@ struct keep_head {
 _Static_assert(KEEP_FILES_MAX == 262144 && KEEP_WINDOWS_MAX == 1048576, "other versions map these tables");
 FORMAT(keep_head, 8784, AT(magic, 0) && AT(version, 8) && AT(file_end, 12) && AT(lookups, 16) && AT(end, 24) &&
        AT(waiting, 32) && AT(waiting_size, 40) && AT(ended, 48) && AT(flags, 52) && AT(made, 56) && AT(guarded, 60) &&
-       AT(placed, 64) && AT(init_size, 68) && AT(answer_size, 72) && AT(init, 76) && AT(sends_flock, 328) &&
-       AT(answer, 332) && AT(asked, 588) && AT(path, 4684));
+       AT(placed, 64) && AT(init_size, 68) && AT(answer_size, 72) && AT(init, 76) && AT(has_passthrough, 324) &&
+       AT(sends_flock, 328) && AT(answer, 332) && AT(asked, 588) && AT(path, 4684));
 
 struct keep {
 	int fd;                 /* -1: closed */

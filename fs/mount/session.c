@@ -114,6 +114,7 @@ static void detach(struct timer *timer)
 		folder_detach(&fs->folder);
 }
 
+/* Frees all but the struct itself. */
 static void release(struct fs *fs)
 {
 	locks_clear(fs);
@@ -133,32 +134,36 @@ static void release(struct fs *fs)
 	free(fs->request.mem);
 	free(fs->joined);
 	free(fs->sizes);
+}
+
+/* The last step of all, once the spool has saved its progress. */
+static void end(void *arg)
+{
+	struct fs *const fs = arg;
+	if (fs->leaving)
+		fs->done_leaving(fs->done_arg, &fs->leftover);
+	else
+		fs->done(fs->done_arg);
 	free(fs);
 }
 
 /* Leaves the mount to the next process. */
 static void leave(struct fs *fs)
 {
-	void (*done)(void *arg, const struct fs_left *left) = fs->done_leaving;
-	void *arg = fs->done_arg;
-	struct fs_left left;
 	mapped_save(fs);
-	const int rc = connection_save(fs, &left);
+	const int rc = connection_save(fs, &fs->leftover);
 	observe_event(rc == 0 ? OBSERVE_INFO : OBSERVE_WARNING, "mount_left", OBSERVE_TEXT("folder", fs->folder.path),
 	              OBSERVE_TEXT("state", rc == 0 ? "whole" : strerror(-rc)));
 	fuse_session_destroy(fs->session);
 	folder_leave(&fs->folder);
 	release(fs);
-	done(arg, &left);
+	spool_detach(fs, true, end, fs);
 }
 
 /* Serves what came in the last moment (all of it is answered at once by now), and takes the mount off. */
 static void closed(uv_handle_t *poll)
 {
 	struct fs *fs = poll->data;
-	void (*done)(void *arg) = fs->done;
-	void *arg = fs->done_arg;
-
 	assert(waits_are_idle(fs));
 	defer_finish(fs);
 	if (fs->leaving) {
@@ -172,7 +177,7 @@ static void closed(uv_handle_t *poll)
 	observe_event(OBSERVE_INFO, "unmounted", OBSERVE_TEXT("folder", fs->folder.path));
 	folder_finish(&fs->folder);
 	release(fs);
-	done(arg);
+	spool_detach(fs, false, end, fs);
 }
 
 static void look_again(struct timer *timer)
@@ -266,8 +271,18 @@ static void begin(struct fs *fs, const struct fs_options *options, bool goes_on)
 	fs->stale_keys = options->stale_keys;
 	fs->is_client = options->is_client;
 	observe_event(OBSERVE_INFO, goes_on ? "mount_continued" : "mounted", OBSERVE_TEXT("folder", fs->folder.path));
+	spool_begin(fs);
 	if (goes_on)
 		connection_resume(fs);
+}
+
+/* Frees a mount that has not begun. */
+static int abandon(struct fs *fs, int rc)
+{
+	release(fs);
+	spool_detach(fs, false, NULL, NULL);
+	free(fs);
+	return rc;
 }
 
 int fs_mount(struct fs **fs_out, struct uv_loop_s *loop, struct service *service, const struct fs_options *options,
@@ -300,15 +315,12 @@ int fs_mount(struct fs **fs_out, struct uv_loop_s *loop, struct service *service
 	TAILQ_INIT(&fs->followers);
 	fs->keep.fd = -1;
 
-	const bool goes_on = go_on(fs, options);
-	int rc = goes_on ? 0 : connection_make(fs, options, err);
-	if (rc != 0) {
-		keys_table_destroy(fs);
-		locks_destroy(fs);
-		free(fs->request.mem);
-		free(fs);
-		return rc;
-	}
+	int rc = spool_attach(fs, options, err);
+	const bool goes_on = rc == 0 && go_on(fs, options);
+	if (rc == 0 && !goes_on)
+		rc = connection_make(fs, options, err);
+	if (rc != 0)
+		return abandon(fs, rc);
 	/* This makes the descriptor non-blocking, too. */
 	rc = uv_poll_init(loop, &fs->poll, fuse_session_fd(fs->session));
 	if (rc == 0)
@@ -317,8 +329,7 @@ int fs_mount(struct fs **fs_out, struct uv_loop_s *loop, struct service *service
 		clog_error_set(err, rc, "/dev/fuse: %s", uv_strerror(rc));
 		connection_end(fs);
 		folder_abandon(&fs->folder);
-		release(fs);
-		return rc;
+		return abandon(fs, rc);
 	}
 	begin(fs, options, goes_on);
 	*fs_out = fs;

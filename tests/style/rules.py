@@ -96,7 +96,7 @@ MAIN_HEADERS = """
     net/http/admin/admin.h net/http/protocol/protocol.h net/http/readers/readers.h net/http/records/records.h
     net/kafka/admin/admin.h net/kafka/groups/coordinator.h net/kafka/records/records.h
     net/rpc/methods/methods.h
-    fs/buffered/buffered.h fs/core/wait.h fs/jobs/job.h fs/locks/locks.h
+    fs/buffered/buffered.h fs/core/wait.h fs/jobs/job.h fs/locks/locks.h fs/spool/spool.h
 """.split()
 # Other sub-folders of modules need a main header, unless LAYERS or CLUSTER_OWNERS has them.
 UNRESTRICTED = {"log/repair", "fs/caller", "fs/files", "fs/inotify", "fs/keys", "fs/mount"}

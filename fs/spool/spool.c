@@ -1,0 +1,274 @@
+#include "fs/spool/private.h"
+
+#include "base/clock/clock.h"
+#include "base/error/error.h"
+#include "fs/mount/handshake.h"
+
+#include <sys/param.h>
+#include <unistd.h>
+
+#define FLUSH_MS 1000U /* for which a stop still begins batches */
+#define MS_NS UINT64_C(1000000)
+#define NEEDS "passthrough needs "
+
+static _Thread_local struct spool *of_thread;
+
+struct spool *spool_of_thread(void)
+{
+	return of_thread;
+}
+
+/* The clock keeps it above the numbers of names that an earlier process has removed, and the kernel may still know. */
+uint64_t spool_number(struct spool *spool)
+{
+	spool->number = MAX(spool->number + 1, clock_ns(CLOCK_REALTIME) / MS_NS);
+	return spool->number;
+}
+
+/* ---- The end ---- */
+
+static void closed(uv_handle_t *handle)
+{
+	struct spool *const spool = handle->data;
+	if (--spool->open_handles > 0)
+		return;
+	void (*const done)(void *arg) = spool->done;
+	void *const arg = spool->done_arg;
+	if (spool->inotify >= 0)
+		close(spool->inotify);
+	free(spool->path);
+	free(spool);
+	if (done != NULL)
+		done(arg);
+}
+
+static void close_spool(struct spool *spool)
+{
+	service_unwatch(spool->service, &spool->watch);
+	while (!TAILQ_EMPTY(&spool->logs))
+		known_destroy(TAILQ_FIRST(&spool->logs));
+	spool->open_handles = 3 + (spool->inotify >= 0);
+	lane_close(&spool->calls, closed, spool);
+	lane_close(&spool->syncs, closed, spool);
+	uv_close((uv_handle_t *)&spool->timer, closed);
+	if (spool->inotify >= 0)
+		uv_close((uv_handle_t *)&spool->poll, closed);
+	directory_close(&spool->dir);
+	of_thread = NULL;
+}
+
+static bool is_idle(const struct spool *spool)
+{
+	return spool->calls.job_count + spool->syncs.job_count + spool->sending_count == 0;
+}
+
+/* ---- Each step ---- */
+
+/* Whether a stop has nothing more to send. */
+static bool is_flushed(const struct spool *spool, bool has_lines)
+{
+	return !spool->is_looking && (!has_lines || uv_now(spool->loop) >= spool->stop_ms);
+}
+
+static void advance(uv_timer_t *timer)
+{
+	struct spool *const spool = timer->data;
+	struct service_state state;
+	bool has_lines = false;
+	size_t count = 0;
+	spool->due_ms = TIMER_NEVER;
+	service_state(spool->service, &state);
+	if (spool->phase == SPOOL_RUNNING || (spool->needs_look && !spool->is_looking)) {
+		spool->needs_look = false;
+		look_plan(spool);
+	}
+	quota_plan(spool);
+	for (const struct spool_log *log = TAILQ_FIRST(&spool->logs); log != NULL; log = TAILQ_NEXT(log, in_spool))
+		count++;
+	/* A log that begins a batch moves to the end of the list. */
+	for (struct spool_log *log = TAILQ_FIRST(&spool->logs), *next; count-- > 0 && log != NULL; log = next) {
+		next = TAILQ_NEXT(log, in_spool);
+		const bool is_ready = known_review(log, &state);
+		sending_advance(log, &state, is_ready);
+		has_lines = has_lines || (is_ready && sending_has_lines(log));
+		known_tidy(log);
+	}
+	report_update(spool);
+	if (spool->phase == SPOOL_FLUSHING && is_flushed(spool, has_lines))
+		spool->phase = SPOOL_STOPPING;
+	else if (spool->phase == SPOOL_FLUSHING && !spool->is_looking)
+		spool_wake(spool, spool->stop_ms);
+	if (spool->phase == SPOOL_STOPPING && LIST_EMPTY(&spool->mounts) && is_idle(spool))
+		close_spool(spool);
+}
+
+void spool_wake(struct spool *spool, uint64_t due_ms)
+{
+	const uint64_t now_ms = uv_now(spool->loop);
+	if (due_ms >= spool->due_ms)
+		return;
+	spool->due_ms = due_ms;
+	uv_timer_start(&spool->timer, advance, due_ms > now_ms ? due_ms - now_ms : 0, 0);
+}
+
+static void logs_changed(void *arg)
+{
+	spool_wake(arg, 0);
+}
+
+/* ---- The start ---- */
+
+static int open_spool(struct fs *fs, const struct fs_spool *options, struct clog_error *err)
+{
+	static const struct pool_rule names = {"mount_spool_names", "too many files in spool/ (at most 16,384)",
+	                                       -ENOSPC, POOL_SIZES(SPOOL_NAMES_MAX)};
+	struct spool *const spool = calloc(1, sizeof *spool);
+	if (spool == NULL)
+		return clog_error_set(err, -ENOMEM, "out of memory");
+	*spool = (struct spool){.loop = fs->timers.loop,
+	                        .service = fs->service,
+	                        .auth = fs->auth,
+	                        .path = strdup(options->folder),
+	                        .size = options->size != 0 ? options->size : FS_SPOOL_SIZE,
+	                        .names.rule = names,
+	                        .due_ms = TIMER_NEVER,
+	                        .room = UINT64_MAX,
+	                        .patience.timeout_ms = SERVICE_NEVER};
+	TAILQ_INIT(&spool->logs);
+	uv_timer_init(spool->loop, &spool->timer);
+	spool->timer.data = spool;
+	look_init(spool);
+	service_watch_list(spool->service, &spool->watch, logs_changed, spool);
+	const bool has_calls = lane_open(&spool->calls, spool->loop, 1) == 0;
+	const bool has_syncs = lane_open(&spool->syncs, spool->loop, LANE_THREADS_MAX) == 0;
+	int rc = directory_open(&spool->dir, options->folder, err);
+	if (rc == 0 && (spool->path == NULL || !has_calls || !has_syncs))
+		rc = clog_error_set(err, -ENOMEM, "cannot start the spool's threads: out of memory");
+	if (rc == 0)
+		rc = load_spool(spool, err);
+	if (rc != 0) {
+		close_spool(spool);
+		return rc;
+	}
+	struct stat own;
+	struct stat other;
+	if (options->neighbour != NULL && stat(options->neighbour, &other) == 0 && fstat(spool->dir.fd, &own) == 0 &&
+	    own.st_dev == other.st_dev)
+		spool->keep_free = options->neighbour_size;
+	of_thread = spool;
+	return 0;
+}
+
+int fs_check_spool(const char *spool, const char *folder, bool is_replacement, struct clog_error *err)
+{
+	size_t size = strlen(folder);
+	while (size > 0 && folder[size - 1] == '/')
+		size--;
+	/* By the text alone, since a path through a mount that nobody serves yet would block. */
+	if (strncmp(spool, folder, size) == 0 && (spool[size] == '/' || spool[size] == '\0'))
+		return clog_error_set(err, -EINVAL, "%s: the spool cannot be inside the mount %s", spool, folder);
+	return directory_check(spool, is_replacement, err);
+}
+
+int spool_attach(struct fs *fs, const struct fs_options *options, struct clog_error *err)
+{
+	int rc = 0;
+	if (options->spool.folder == NULL)
+		return 0;
+	if (of_thread == NULL) {
+		rc = fs_check_spool(options->spool.folder, options->folder, false, err);
+		rc = rc != 0 ? rc : open_spool(fs, &options->spool, err);
+	}
+	if (rc != 0 || of_thread == NULL)
+		return rc;
+	fs->spool.spool = of_thread;
+	LIST_INSERT_HEAD(&of_thread->mounts, &fs->spool, in_spool);
+	return 0;
+}
+
+static const char *find_hindrance(const struct fs *fs)
+{
+	const struct directory *const dir = &fs->spool.spool->dir;
+	const int device = fuse_session_fd(fs->session);
+	if (!handshake_offers_passthrough(fs))
+		return NEEDS "Linux 6.9 or later";
+	if (!fs->keep.head->has_passthrough)
+		return NEEDS "a new mount: stop this one, and start it again";
+	const int32_t backing = queues_open_backing(device, dir->lock);
+	queues_close_backing(device, backing);
+	if (backing == -EPERM)
+		return NEEDS "CAP_SYS_ADMIN, outside a user namespace";
+	if (backing < 0)
+		return NEEDS "a spool on a plain filesystem, not on overlayfs";
+	return dir->has_leases ? NULL : NEEDS "a filesystem with leases, and fs.leases-enable";
+}
+
+void spool_begin(struct fs *fs)
+{
+	struct spool *const spool = fs->spool.spool;
+	if (spool == NULL)
+		return;
+	fs->spool.hindrance = find_hindrance(fs);
+	for (struct spool_log *log = TAILQ_FIRST(&spool->logs); log != NULL; log = TAILQ_NEXT(log, in_spool))
+		look_stir(log);
+	spool_wake(spool, 0);
+}
+
+/* Until the next process has the handles, nothing shows that a queue is still open. So a hand-over seals none. */
+static void begin_stop(struct spool *spool, bool leaves)
+{
+	sending_hurry(spool);
+	spool->phase = leaves ? SPOOL_STOPPING : SPOOL_FLUSHING;
+	spool->stop_ms = uv_now(spool->loop) + FLUSH_MS;
+	spool->needs_look = !leaves;
+}
+
+void spool_detach(struct fs *fs, bool leaves, void (*done)(void *arg), void *arg)
+{
+	struct spool *const spool = fs->spool.spool;
+	if (spool != NULL)
+		LIST_REMOVE(&fs->spool, in_spool);
+	const bool is_last = spool != NULL && LIST_EMPTY(&spool->mounts);
+	if (spool != NULL && spool->phase == SPOOL_RUNNING && (leaves || is_last))
+		begin_stop(spool, leaves);
+	if (!is_last) {
+		if (done != NULL)
+			done(arg);
+		return;
+	}
+	spool->done = done;
+	spool->done_arg = arg;
+	if (done == NULL && is_idle(spool)) /* a start has failed, and the service may end before the loop runs */
+		close_spool(spool);
+	else
+		spool_wake(spool, 0);
+}
+
+uint64_t fs_spool_cluster(void)
+{
+	const struct spool_log *log = of_thread != NULL ? TAILQ_FIRST(&of_thread->logs) : NULL;
+	while (log != NULL && (log->about.is_gone || log->about.cluster == 0))
+		log = TAILQ_NEXT(log, in_spool);
+	return log != NULL ? log->about.cluster : 0;
+}
+
+static bool may_grow(const struct queue *queue)
+{
+	return queue->state == QUEUE_OPEN || queue->state == QUEUE_CLOSED;
+}
+
+int fs_spool_obstacle(const char *next, struct clog_error *err)
+{
+	const struct spool *const spool = of_thread;
+	if (spool == NULL || strcmp(next, spool->path) == 0)
+		return 0;
+	for (const struct spool_log *log = TAILQ_FIRST(&spool->logs); log != NULL; log = TAILQ_NEXT(log, in_spool))
+		for (const struct queue *queue = TAILQ_FIRST(&log->queues); queue != NULL;
+		     queue = TAILQ_NEXT(queue, in_log))
+			if (may_grow(queue) || queues_has_lines(queue))
+				return clog_error_set(err, -EBUSY,
+				                      "the next program would not have this spool, and %s/spool/%s %s",
+				                      log->about.name, queue->file.name,
+				                      may_grow(queue) ? "is open" : "has unsent lines");
+	return 0;
+}
