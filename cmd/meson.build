@@ -34,7 +34,7 @@ clog_commands_lib = static_library('clog_commands', 'append/append_lines.c', 'ap
   'commands/clog_log.c', 'commands/clog_mount.c', 'commands/clog_read.c', 'commands/clog_status.c', 'commands/clog_token.c', 'commands/histogram.c', 'tool/escape.c', 'tool/input.c', 'tool/json_line.c', 'tool/progress.c', 'commands/load.c', 'commands/members_text.c', 'commands/mount_caveats.c',
   'tool/early.c', 'tool/remote_errors.c',
   'tool/numbers.c', 'tool/output.c', 'tool/ranges.c', 'tool/reader.c', 'tool/record_text.c', 'tool/refuse.c', 'tool/remote.c', 'tool/report.c', 'tool/settings.c', 'tool/suggest.c', 'tool/syntax.c', 'tool/target.c', 'tool/target_file.c', 'tool/nearby.c',
-  'commands/fstab.c', 'commands/fstab_origin.c', 'commands/mount_metrics.c', 'commands/mount_options.c', 'commands/mount_wait.c',
+  'mount/fstab.c', 'mount/fstab_origin.c', 'mount/mount_metrics.c', 'mount/mount_options.c', 'mount/mount_wait.c',
   'commands/local_spools.c',
   'commands/clog_reader.c', 'commands/log_list.c', 'commands/reader_list.c', 'commands/reader_notes.c', 'queue/redrive.c',
   'commands/clog_queue.c', 'queue/queue_setup.c',

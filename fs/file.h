@@ -112,6 +112,13 @@ static inline const struct file_ops *node_ops(const struct fs *fs, uint64_t id)
 	return fs->ops[node_kind(id) == NODE_NONE ? OPS_NONE : node_type(node_kind(id))->ops];
 }
 
+/* Whether the request at hand is for a kind that skips the checks that need the cluster. */
+static inline bool file_is_local(fuse_req_t req)
+{
+	const struct fs *const fs = fuse_req_userdata(req);
+	return (node_ops(fs, fs->current.node)->skips & FILE_SKIPS_CLUSTER) != 0;
+}
+
 /* An implementation of file_ops.takes_attributes that accepts every caller. */
 static inline bool file_takes_attributes(const struct fs *fs, fuse_req_t req, uint64_t node)
 {

@@ -30,12 +30,6 @@ static bool skips(fuse_req_t req, fuse_ino_t node, enum file_skip check)
 	return (node_ops(fs_of(req), node)->skips & check) != 0;
 }
 
-/* Whether the request at hand is for a kind that makes all its checks by itself. */
-static bool is_local(fuse_req_t req)
-{
-	return skips(req, fs_of(req)->current.node, FILE_SKIPS_CLUSTER);
-}
-
 /* ---- Checks: each answers the request where it returns false ---- */
 
 static bool passes(fuse_req_t req, int rc)
@@ -54,14 +48,14 @@ static bool has(fuse_req_t req, bool operation)
 /* Whether the user may use the node, and the id is one of ours. */
 static bool allowed(fuse_req_t req, fuse_ino_t node, struct auth_principal principal, bool change)
 {
-	return is_local(req) ||
+	return file_is_local(req) ||
 	       passes(req, node_kind(node) == NODE_NONE ? -ESTALE : access_ask(fs_of(req), principal, node, change));
 }
 
 /* For requests that may come by a path: ESTALE makes the kernel walk it again, and find the log that has the name now. */
 static bool is_present(fuse_req_t req, fuse_ino_t node)
 {
-	return is_local(req) || presence_check(fs_of(req), req, node, -ESTALE);
+	return file_is_local(req) || presence_check(fs_of(req), req, node, -ESTALE);
 }
 
 static bool caller_allowed(fuse_req_t req, fuse_ino_t node)
@@ -83,7 +77,8 @@ static bool is_open(fuse_req_t req, fuse_ino_t node, const struct fuse_file_info
 /* Whether the user who opened the file may do that: what is done by an open file is done in that name. */
 static bool opener_allowed_to(fuse_req_t req, fuse_ino_t node, const struct fuse_file_info *file, bool change)
 {
-	if (!is_open(req, node, file) || (!is_local(req) && !presence_check(fs_of(req), req, node, -EIDRM)))
+	if (!is_open(req, node, file) ||
+	    (!file_is_local(req) && !presence_check(fs_of(req), req, node, -EIDRM)))
 		return false;
 	if (!handle_is_used_by(node_kind(node)))
 		return allowed(req, node, stream_inode_opener(fs_of(req), node, file->fh), change);
@@ -107,20 +102,20 @@ static bool opener_allowed(fuse_req_t req, fuse_ino_t node, const struct fuse_fi
  * be done twice. */
 static bool is_first_time(fuse_req_t req)
 {
-	return is_local(req) || passes(req, raw_is_resent(fs_of(req)) ? -ETIMEDOUT : 0);
+	return file_is_local(req) || passes(req, raw_is_resent(fs_of(req)) ? -ETIMEDOUT : 0);
 }
 
 /* Whether a request that changes or acknowledges something overtakes no late change. If it would, it is served later. */
 static bool is_in_turn(fuse_req_t req)
 {
 	keys_begin_due(fs_of(req));
-	return is_local(req) || !late_holds_change(fs_of(req), req);
+	return file_is_local(req) || !late_holds_change(fs_of(req), req);
 }
 
 /* Whether a request that only reads has to wait for a late change. It is then served later. */
 static bool is_held(fuse_req_t req, fuse_ino_t node)
 {
-	if (late_newest(fs_of(req)) == 0 || is_local(req))
+	if (late_newest(fs_of(req)) == 0 || file_is_local(req))
 		return false;
 	keys_begin_due(fs_of(req));
 	return late_holds_read(fs_of(req), req, node);

@@ -2,9 +2,9 @@
 #include "cmd/tool/clog.h"
 
 #include "base/error/error.h"
-#include "cmd/commands/fstab.h"
 #include "cmd/commands/help.h"
 #include "cmd/lifecycle/background.h"
+#include "cmd/mount/fstab.h"
 #include "cmd/options/init.h"
 #include "cmd/options/process.h"
 #include "cmd/tool/advice.h"

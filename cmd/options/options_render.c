@@ -37,6 +37,23 @@ static void write_text(FILE *stream, const char *key, const char *text)
 	write_value(stream, " ", text);
 }
 
+/* The options of the mounts, and the memory. */
+static void write_local(FILE *stream, const struct options *options)
+{
+	fprintf(stream, "guard: %s\n", options->guard ? "yes" : "no");
+	fprintf(stream, "allow-other: %s\n", options->allow_other ? "yes" : "no");
+	write_text(stream, "owner", options->owner);
+	/* Write 0420 with four digits, because 420 in a file would be taken for the decimal form of 0644. */
+	fprintf(stream, options->mode == 0420 ? "mode: %04o\n" : "mode: %03o\n", (unsigned)options->mode);
+	write_text(stream, "memory", options->memory);
+	write_text(stream, "spool", options->spool);
+	write_text(stream, "spool-size", options->spool_size_text);
+	write_text(stream, "append-timeout", options->append_timeout);
+	write_text(stream, "long-lines", options->split_long_lines ? "split" : NULL);
+	fputs(options->without_inotify ? "inotify: no\n" : "", stream);
+	fputs(options->stale_keys ? "stale-keys: yes\n" : "", stream);
+}
+
 char *options_render(const struct options *options)
 {
 	char *text = NULL;
@@ -80,18 +97,7 @@ char *options_render(const struct options *options)
 	fputs(options->bootstrap ? "bootstrap: yes\n" : "", stream);
 	if (options->level > 0 && options->level < SERVICE_LEVEL_MAX)
 		fprintf(stream, "level: %u\n", options->level);
-	fprintf(stream, "guard: %s\n", options->guard ? "yes" : "no");
-	fprintf(stream, "allow-other: %s\n", options->allow_other ? "yes" : "no");
-	write_text(stream, "owner", options->owner);
-	/* Write 0420 with four digits, because 420 in a file would be taken for the decimal form of 0644. */
-	fprintf(stream, options->mode == 0420 ? "mode: %04o\n" : "mode: %03o\n", (unsigned)options->mode);
-	write_text(stream, "memory", options->memory);
-	write_text(stream, "spool", options->spool);
-	write_text(stream, "spool-size", options->spool_size_text);
-	write_text(stream, "append-timeout", options->append_timeout);
-	write_text(stream, "long-lines", options->split_long_lines ? "split" : NULL);
-	fputs(options->without_inotify ? "inotify: no\n" : "", stream);
-	fputs(options->stale_keys ? "stale-keys: yes\n" : "", stream);
+	write_local(stream, options);
 	const bool failed = ferror(stream);
 	if (fclose(stream) != 0 || failed) {
 		free(text);

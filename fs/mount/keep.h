@@ -166,8 +166,8 @@ FORMAT(keep_key, 24,
 
 /* An open file of spool/. Its keep_file has the queue's number in `value`, and in `dirty` whether a sync has failed. */
 struct keep_spool {
-	uint64_t request; /* the FUSE number of the last write that came as a request, */
-	uint64_t begin;   /* and the queue's size before it */
+	uint64_t request; /* the FUSE number of its open, and then of the last write that came as a request */
+	uint64_t begin;   /* the queue's size before that write */
 	int32_t backing;  /* the kernel's id of the queue, for passthrough; 0: none */
 };
 FORMAT(keep_spool, 24, AT(request, 0) && AT(begin, 8) && AT(backing, 16));

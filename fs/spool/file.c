@@ -211,12 +211,25 @@ static void start_open(fuse_req_t req, struct spool_file *file, struct queue *qu
 	look_stir(file->log);
 }
 
+/* A process that has crashed may have made a handle for this very request, which the kernel never got. */
+static void forget_first_try(struct fs *fs)
+{
+	for (uint32_t i = 0; raw_is_resent(fs) && i < fs->handle_capacity; i++) {
+		struct handle *const handle = fs->handles[i];
+		if (handle != NULL && handle->type == &handle_spool && handle->kept->spool.request == raw_number(fs)) {
+			close_file((struct spool_file *)handle, true);
+			handle_destroy(handle);
+		}
+	}
+}
+
 void file_open_name(struct fs *fs, fuse_req_t req, uint64_t node, struct fuse_file_info *info, bool creates)
 {
 	struct about about;
 	struct spool_log *log = NULL;
 	struct spool_log *current = NULL;
 	struct spool_name *name = NULL;
+	forget_first_try(fs);
 	int rc = fs->draining ? -ESHUTDOWN : folder_find(fs, node, &log, &name);
 	if (rc == 0 && (known_find(fs->spool.spool, log->about.id, &about, &current) != 0 || current != log))
 		rc = -ESTALE;
@@ -237,6 +250,7 @@ void file_open_name(struct fs *fs, fuse_req_t req, uint64_t node, struct fuse_fi
 		reply_error(req, -ENOMEM);
 		return;
 	}
+	file->handle.kept->spool.request = raw_number(fs);
 	file->log = log;
 	file->name = name;
 	opening->info = *info;
@@ -253,9 +267,9 @@ static void release(struct fs *fs, fuse_req_t req, uint64_t node, const struct f
 {
 	struct spool_file *const file = handle_of(fs, info);
 	(void)node;
-	file->handle.kept->value = 0;
-	close_file(file, true);
 	reply_error(req, 0);
+	file->handle.kept->value = 0; /* the handle may outlast this, for a killed caller's write */
+	close_file(file, true);
 }
 
 /* ---- Writing and syncing ---- */

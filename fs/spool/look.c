@@ -139,6 +139,7 @@ static void take_sighting(const struct sighting *sighting)
 		look_stir(queue->log);
 	}
 	queue->extent = sighting->extent;
+	queue->log->sender.is_dirty |= queue->is_unseen; /* a round finds the time of its oldest line */
 	queue->is_unseen = false;
 }
 

@@ -21,24 +21,20 @@ uint64_t quota_limit(const struct spool *spool)
 	return MIN(spool->size, MAX(spool->room, LEAST_SIZE));
 }
 
+/* What a drop could free. Lines in a batch may be in the log already, and an unfinished line would be garbled, so they
+ * stay. They do not count either, or other users would lose their lines instead. */
 static uint64_t cost_of(const struct queue *queue)
 {
-	const uint64_t unsent = queues_unsent(queue);
-	if (unsent == 0)
+	const struct progress_place *const next = &queue->standing.row.next;
+	if (!queues_has_lines(queue) || queue->standing.damage != 0 ||
+	    !round_has_work(&queue->extent, &queue->standing))
 		return 0;
-	const uint64_t marks = queue->extent.mark_count - MIN(queue->standing.row.next.mark, queue->extent.mark_count);
-	return MAX(unsent + marks * sizeof(struct directory_mark),
+	const uint64_t marks = queue->extent.mark_count - MIN(next->mark, queue->extent.mark_count);
+	return MAX(queue->extent.size - next->position + marks * sizeof(struct directory_mark),
 	           queue->state == QUEUE_SEALED ? quota_limit(queue->log->spool) / SPOOL_QUEUES_MAX : 0);
 }
 
-/* Lines in a batch may be in the log already, so they stay. */
-static bool can_lose(const struct queue *queue)
-{
-	return queues_has_lines(queue) && queue->standing.damage == 0 &&
-	       round_has_work(&queue->extent, &queue->standing);
-}
-
-/* Adds up all queues, and by user those that can lose lines. Returns the number of such users. */
+/* Adds up the queues, also by user. Returns the number of users. */
 static size_t add_up(struct spool *spool, struct share shares[static USERS_MAX])
 {
 	size_t count = 0;
@@ -48,7 +44,7 @@ static size_t add_up(struct spool *spool, struct share shares[static USERS_MAX])
 		     queue = TAILQ_NEXT(queue, in_log)) {
 			size_t place = 0;
 			spool->usage += cost_of(queue);
-			if (!can_lose(queue))
+			if (cost_of(queue) == 0)
 				continue;
 			while (place < count && shares[place].uid != (uid_t)queue->user)
 				place++;
@@ -75,7 +71,7 @@ static uint64_t oldest_ns(const struct spool_log *log, uid_t uid)
 {
 	uint64_t time_ns = UINT64_MAX;
 	for (const struct queue *queue = TAILQ_FIRST(&log->queues); queue != NULL; queue = TAILQ_NEXT(queue, in_log))
-		if ((uid_t)queue->user == uid && can_lose(queue))
+		if ((uid_t)queue->user == uid && cost_of(queue) > 0)
 			time_ns = MIN(time_ns, queues_next_ns(queue));
 	return time_ns;
 }

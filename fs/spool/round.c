@@ -245,7 +245,7 @@ static uint32_t checksum_of(const struct round *round)
 static int make_batch(struct round *round, char *bytes)
 {
 	struct progress *const progress = &round->progress;
-	struct pass pass = {.round = round, .bytes = bytes, .room = ROUND_BATCH_SIZE};
+	struct pass pass = {.round = round, .bytes = bytes, .room = round->batch_size};
 	progress->batch = round->plan;
 	progress->batch.loss = progress->loss;
 	progress->loss = (struct progress_loss){0};

@@ -58,7 +58,8 @@ struct round {
 	/* Whether to make the records of the batch. Without one, it makes a new one from `plan`, if it finds lines. */
 	bool makes_records;
 	struct progress_batch plan;
-	uint64_t free_size; /* a queue's sent bytes are freed once they are so many */
+	uint64_t batch_size; /* the bytes that a new one may have, up to ROUND_BATCH_SIZE */
+	uint64_t free_size;  /* a queue's sent bytes are freed once they are so many */
 	/* Set by the round. */
 	int status;
 	struct service_builder records;

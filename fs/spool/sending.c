@@ -39,6 +39,11 @@ static uint64_t now_of(const struct spool_log *log)
 	return uv_now(log->spool->loop);
 }
 
+static uint64_t batch_size(const struct spool *spool)
+{
+	return MIN(ROUND_BATCH_SIZE, quota_limit(spool) / 8);
+}
+
 /* ---- What may be sent ---- */
 
 const char *sending_hold(const struct queue *queue)
@@ -328,7 +333,8 @@ static bool copy_queues(struct spool_log *log, struct round *round)
 		                             .is_retired = queue->state == QUEUE_RETIRED};
 		copy->standing.row.user = queue->user;
 	}
-	/* Sent bytes that are not freed yet take at most a small part of the spool. */
+	/* A batch, and the sent bytes that are not freed yet, add only a small part to the spool's size. */
+	round->batch_size = batch_size(log->spool);
 	round->free_size = MIN(FREE_SIZE, quota_limit(log->spool) / 16 / (count + 1));
 	return true;
 }
@@ -403,7 +409,7 @@ static uint64_t try_ms(const struct spool_log *log)
 	if (sender->append != NULL || log->spool->phase == SPOOL_STOPPING || (!has_batch(log) && backlog == 0) ||
 	    log->about.is_gone || log->about.is_compacted)
 		return TIMER_NEVER;
-	const bool hurries = has_batch(log) || sender->is_behind || backlog >= ROUND_BATCH_SIZE ||
+	const bool hurries = has_batch(log) || sender->is_behind || backlog >= batch_size(log->spool) ||
 	                     log->spool->phase == SPOOL_FLUSHING || sender->refusal != 0;
 	return MAX(sender->retry_ms, hurries ? 0 : sender->batch_ms);
 }

@@ -83,9 +83,10 @@ LAYERS = {
     "cmd/append": {"cmd/tool", "cmd/options"},
     "cmd/consume": {"cmd/tool", "cmd/options"},
     "cmd/lock": {"cmd/tool", "cmd/options"},
+    "cmd/mount": {"cmd/tool", "cmd/options", "cmd/lifecycle"},
     "cmd/queue": {"cmd/tool"},
     "cmd/commands": {"cmd/append", "cmd/backup", "cmd/consume", "cmd/lock", "cmd/queue", "cmd/tool", "cmd/options",
-                     "cmd/lifecycle"},
+                     "cmd/lifecycle", "cmd/mount"},
     "cmd/report": {"cmd/commands/status.h", "cmd/tool", "cmd/options"},
 }
 # The main headers of sub-folders. Their paragraph "May use:" names the module's other sub-folders, or single files of

@@ -3,8 +3,8 @@
  * util-linux 2.39 and later take owner=USER for their own flag `owner`, and drop it. With drop_privileges, mount.fuse3
  * passes a descriptor instead of the folder. Both can be found on the command line of mount(8), which is an ancestor of
  * this process and waits for it, or in the fstab that it has read. */
-#ifndef CLOG_CMD_COMMANDS_FSTAB_ORIGIN_H
-#define CLOG_CMD_COMMANDS_FSTAB_ORIGIN_H
+#ifndef CLOG_CMD_MOUNT_FSTAB_ORIGIN_H
+#define CLOG_CMD_MOUNT_FSTAB_ORIGIN_H
 
 #include <limits.h>
 

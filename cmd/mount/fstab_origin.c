@@ -1,4 +1,4 @@
-#include "cmd/commands/fstab_origin.h"
+#include "cmd/mount/fstab_origin.h"
 
 #include "base/parse/parse.h"
 

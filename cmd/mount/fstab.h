@@ -4,8 +4,8 @@
  * for the flag --NAME[=VALUE] of clog mount, so a new flag needs no code here. uid= and gid= stand for --owner.
  *
  * With drop_privileges, mount.fuse3 mounts by itself, gives up all capabilities, and passes /dev/fd/N as DIR. */
-#ifndef CLOG_CMD_COMMANDS_FSTAB_H
-#define CLOG_CMD_COMMANDS_FSTAB_H
+#ifndef CLOG_CMD_MOUNT_FSTAB_H
+#define CLOG_CMD_MOUNT_FSTAB_H
 
 #include <stdbool.h>
 

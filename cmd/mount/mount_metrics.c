@@ -1,4 +1,4 @@
-#include "cmd/commands/mount_metrics.h"
+#include "cmd/mount/mount_metrics.h"
 
 #include "base/channel/channel.h"
 #include "base/observe/observe.h"

@@ -1,7 +1,7 @@
-#include "cmd/commands/fstab.h"
+#include "cmd/mount/fstab.h"
 
 #include "base/error/error.h"
-#include "cmd/commands/fstab_origin.h"
+#include "cmd/mount/fstab_origin.h"
 
 #include <errno.h>
 #include <fnmatch.h>

@@ -1,8 +1,8 @@
 /* mount_metrics: answers GET /metrics for `clog mount --metrics`, in plain HTTP and to anybody who can connect.
  *
  * So it gives only this process's own counters and gauges. They name no log, and say nothing about the cluster. */
-#ifndef CLOG_CMD_COMMANDS_MOUNT_METRICS_H
-#define CLOG_CMD_COMMANDS_MOUNT_METRICS_H
+#ifndef CLOG_CMD_MOUNT_MOUNT_METRICS_H
+#define CLOG_CMD_MOUNT_MOUNT_METRICS_H
 
 #include <stdbool.h>
 #include <sys/queue.h>

@@ -1,6 +1,6 @@
 /* mount_options: the command line of `clog mount`. */
-#ifndef CLOG_CMD_COMMANDS_MOUNT_OPTIONS_H
-#define CLOG_CMD_COMMANDS_MOUNT_OPTIONS_H
+#ifndef CLOG_CMD_MOUNT_MOUNT_OPTIONS_H
+#define CLOG_CMD_MOUNT_MOUNT_OPTIONS_H
 
 #include "base/auth/auth.h"
 #include "fs/fs.h"

@@ -1,4 +1,4 @@
-#include "cmd/commands/mount_wait.h"
+#include "cmd/mount/mount_wait.h"
 
 #include "client/client.h"
 #include "cmd/lifecycle/notify.h"

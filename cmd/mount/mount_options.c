@@ -1,9 +1,9 @@
-#include "cmd/commands/mount_options.h"
+#include "cmd/mount/mount_options.h"
 
 #include "base/channel/channel.h"
 #include "base/error/error.h"
-#include "cmd/commands/fstab.h"
-#include "cmd/commands/mount_wait.h"
+#include "cmd/mount/fstab.h"
+#include "cmd/mount/mount_wait.h"
 #include "cmd/options/owner.h"
 #include "cmd/options/writing.h"
 #include "cmd/tool/clog.h"

@@ -3,8 +3,8 @@
  * A person gets an error after 10 s. At boot the servers may be minutes away, and a failure would let the units that
  * are ordered after the mount start without it. So under systemd the wait goes on until it is stopped, unless the
  * servers refuse the client. */
-#ifndef CLOG_CMD_COMMANDS_MOUNT_WAIT_H
-#define CLOG_CMD_COMMANDS_MOUNT_WAIT_H
+#ifndef CLOG_CMD_MOUNT_MOUNT_WAIT_H
+#define CLOG_CMD_MOUNT_MOUNT_WAIT_H
 
 #include <stdbool.h>
 
