@@ -54,6 +54,7 @@ static const struct row {
          "check the name with ls, or create the log with mkdir. Files such as 'stream' and 'keys' are in each log's "
          "folder; read .help",
          REASON_MISS},
+	{ENOENT, NODE_SPOOL_STATUS, ANY, "this mount has no spool", "start it with --spool DIR", REASON_MISS},
 	{ENOENT, NODE_SPOOL, ANY, "no such file",
          "create it by opening it for writing. A mount has spool/ only if it was started with --spool DIR", REASON_MISS},
 	{ENOENT, NODE_KEYS, ANY, "no such key",

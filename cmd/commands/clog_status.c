@@ -265,10 +265,13 @@ int clog_status(const struct target *target, int argc, char *argv[], struct clog
 	named.with_mounts = named.with_notes = true;
 	struct remote remote;
 	int status = target_take_log(&named, argc - optind, argv + optind, err);
-	if (status == CLOG_OK)
-		status = remote_open(&remote, &named, 1, err);
 	if (status != CLOG_OK)
 		return status;
+	status = remote_open(&remote, &named, 1, err);
+	if (status != CLOG_OK) {
+		warn_of_lines(local_spools()); /* a machine that is cut off needs them most */
+		return status;
+	}
 	if (!json)
 		await_founding(&remote);
 	topics_hint(&remote, &named, TOPICS_STATUS);

@@ -47,7 +47,8 @@ static void copy_lines(const char *mount, int to)
 		line[strcspn(line, "\n")] = '\0';
 		(void)snprintf(joined, sizeof joined, "%s: %s", mount, line + strlen(PREFIX));
 		service_printable_copy(printable, sizeof printable, joined);
-		(void)dprintf(to, PREFIX "%s\n", printable);
+		const int size = snprintf(joined, sizeof joined, PREFIX "%s\n", printable);
+		(void)!write(to, joined, (size_t)size); /* in one piece, beside the other children's lines */
 	}
 	if (status != NULL)
 		(void)fclose(status);
@@ -62,18 +63,25 @@ static const char *next_mount(FILE *table)
 	return entry != NULL ? entry->mnt_dir : NULL;
 }
 
-/* A child that hangs in a mount must not keep the caller's pipes open. */
-_Noreturn static void run_child(FILE *table, const char *first, int to)
+/* Starts a child for each mount, so that one that hangs hides no other. Returns their number. */
+static size_t start_children(FILE *table, int to, pid_t children[static LOCAL_SPOOLS_MOUNTS_MAX])
 {
-	close(STDOUT_FILENO);
-	close(STDERR_FILENO);
-	for (const char *mount = first; mount != NULL; mount = next_mount(table))
-		copy_lines(mount, to);
-	_exit(0);
+	size_t count = 0;
+	for (const char *mount; count < LOCAL_SPOOLS_MOUNTS_MAX && (mount = next_mount(table)) != NULL;) {
+		children[count] = fork();
+		if (children[count] == 0) {
+			close(STDOUT_FILENO); /* a child that hangs must not keep the caller's pipes open */
+			close(STDERR_FILENO);
+			copy_lines(mount, to);
+			_exit(0);
+		}
+		count += children[count] > 0;
+	}
+	return count;
 }
 
-/* Reads until the child ends or takes too long, and keeps only whole lines. */
-static void collect(pid_t child, int from, char text[static LOCAL_SPOOLS_SIZE])
+/* Reads until the children end or take too long, and keeps only whole lines. */
+static void collect(int from, char text[static LOCAL_SPOOLS_SIZE])
 {
 	size_t size = 0;
 	ssize_t count = 1;
@@ -85,25 +93,24 @@ static void collect(pid_t child, int from, char text[static LOCAL_SPOOLS_SIZE])
 	while (size > 0 && text[size - 1] != '\n')
 		size--;
 	text[size] = '\0';
-	kill(child, SIGKILL);
-	waitpid(child, NULL, count == 0 ? 0 : WNOHANG);
 }
 
 const char *local_spools(void)
 {
 	static char text[LOCAL_SPOOLS_SIZE];
+	pid_t children[LOCAL_SPOOLS_MOUNTS_MAX];
 	int ends[2];
 	FILE *const table = setmntent("/proc/self/mounts", "re");
-	const char *const first = table != NULL ? next_mount(table) : NULL;
 	text[0] = '\0';
-	if (first != NULL && pipe2(ends, O_CLOEXEC) == 0) {
-		const pid_t child = fork();
-		if (child == 0)
-			run_child(table, first, ends[1]);
+	if (table != NULL && pipe2(ends, O_CLOEXEC) == 0) {
+		const size_t count = start_children(table, ends[1], children);
 		close(ends[1]);
-		if (child > 0)
-			collect(child, ends[0], text);
+		collect(ends[0], text);
 		close(ends[0]);
+		for (size_t i = 0; i < count; i++) {
+			kill(children[i], SIGKILL);
+			waitpid(children[i], NULL, WNOHANG);
+		}
 	}
 	if (table != NULL)
 		endmntent(table);

@@ -28,6 +28,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <time.h>
 #include <unistd.h>
 
 /* Requests that are taken from the kernel before the loop turns to others, however quick they are. */
@@ -259,6 +260,7 @@ static bool go_on(struct fs *fs, const struct fs_options *options)
 
 static void begin(struct fs *fs, const struct fs_options *options, bool goes_on)
 {
+	tzset(); /* or the first line of status/errors would read the zone's file on the loop */
 	timers_start(&fs->timers);
 	caveats_note_mount(fs, options->allow_other);
 	answers_open(fs);

@@ -67,10 +67,11 @@ static int try_lease(const struct directory *dir, const char *path, int flags)
 static int check_directory(const char *path, struct clog_error *err)
 {
 	struct stat attr;
-	if (stat(path, &attr) != 0 || access(path, R_OK | W_OK | X_OK) != 0)
-		return clog_error_set(err, -errno, "%s: cannot use it as the spool: %s", path, strerror(errno));
-	if (!S_ISDIR(attr.st_mode))
+	const bool exists = stat(path, &attr) == 0;
+	if (exists && !S_ISDIR(attr.st_mode))
 		return clog_error_set(err, -ENOTDIR, "%s: cannot use it as the spool: it is not a folder", path);
+	if (!exists || access(path, R_OK | W_OK | X_OK) != 0)
+		return clog_error_set(err, -errno, "%s: cannot use it as the spool: %s", path, strerror(errno));
 	if (attr.st_mode & S_IWOTH)
 		return clog_error_set(err, -EPERM, "%s: all users may write to it; give the spool a new folder inside",
 		                      path);
@@ -126,10 +127,8 @@ int directory_open(struct directory *dir, const char *path, struct clog_error *e
 {
 	*dir = (struct directory){.fd = -1, .lock = -1};
 	const bool is_new = mkdir(path, 0700) == 0;
-	if (!is_new && errno != EEXIST && access(path, F_OK) != 0)
-		return directory_check(path, false, err) != 0
-		               ? err->code
-		               : clog_error_set(err, -EIO, "%s: cannot create the spool", path);
+	if (!is_new && errno != EEXIST)
+		return clog_error_set(err, -errno, "%s: cannot create the spool: %s", path, strerror(errno));
 	int rc = check_directory(path, err);
 	if (rc == 0)
 		rc = lock(dir, path, err);

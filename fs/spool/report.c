@@ -165,8 +165,7 @@ static void add_mode(const struct spool *spool, char text[static SPOOL_STATUS_SI
 	if (state.level != 0 && state.level < SERVICE_IDS_LEVEL)
 		add_line(text, "below level 3, records have no attributes, and a batch can repeat after a crash");
 	else if (state.level != 0 && state.id_window_ms == 0)
-		add_line(text,
-		         "ids are off, so a batch can repeat after a crash; turn them on with 'clog cluster ids'");
+		add_line(text, "ids are off, so a batch can repeat after a crash; turn them on with 'clog ids on'");
 	if (quota_limit(spool) < spool->size)
 		add_line(text, "its disk has room for only %" PRIu64 " of its %" PRIu64 " bytes", quota_limit(spool),
 		         spool->size);

@@ -394,7 +394,7 @@ static bool review_queues(struct spool_log *log)
 		else if (queue->state == QUEUE_SEALED && log->sender.round == NULL)
 			queue->state = QUEUE_RETIRED;
 		has_retired = has_retired || queue->state == QUEUE_RETIRED;
-		has_lines = has_lines || queues_has_lines(queue);
+		has_lines = has_lines || queues_has_lines(queue) || queue->is_unseen;
 	}
 	if (!has_lines)
 		set_denied(log, false); /* no batch would find out that the right is back */

@@ -69,6 +69,7 @@ class Machine:
         for link in ("lo", "eth0"):
             run("ip", "-n", name, "link", "set", link, "up")
         begin = (f"hostname {name} && cd {self.folder} && mount --bind mnt /mnt && mount --bind lib /var/lib && "
+                 "mkdir -p spool && mount --bind spool /var/spool && "
                  f"mount -t overlay etc -o lowerdir=/etc,upperdir=$PWD/etc,workdir=$PWD/work /etc && "
                  f"sed 's/.* {name}$/127.0.1.1 {name}/' {folder}/hosts > /etc/hosts &&"  # as Debian's installer does
                  f"systemd-sysusers {SERVICE}/sysusers.conf 2> /dev/null &&"  # as the package does

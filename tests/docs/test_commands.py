@@ -46,6 +46,7 @@ class Member(member.MemberTest):
                 continue
             self.member = self.new_member("myhost", "--grpc", "127.0.0.1:8400", "--http", "127.0.0.1:8080",
                                           "--kafka", "127.0.0.1:9092")
+            self.member.options += ("--spool", self.member.folder + "/data.spool")
             self.member.start()
             os.symlink(ROOT + "/proto", self.member.folder + "/proto")
             os.symlink(os.path.dirname(os.path.dirname(os.environ["CLOGD"])), self.member.folder + "/build")

@@ -244,6 +244,11 @@ folders = {
     'mount_readers': 180,
     'reader_list': 60,
   },
+  'spool': {
+    'spool_files': 180,
+    'spool_outages': 240,
+    'spool_restarts': 240,
+  },
   'storage': {
     'bad_sector': 60,
     'caps': 120,

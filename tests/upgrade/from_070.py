@@ -1,5 +1,5 @@
 """What 0.7.0 has stored opens whole, its clients go on working, and members and mounts can go back: with append ids,
-`once/` and `buffered`.
+`once/` and `buffered`, and from a spool.
 
     from_070.py build/cmd/clogd
 """
@@ -19,6 +19,7 @@ from http_client import Door
 from member import mounts
 from old_mounts import KeptMount
 from once import write_once
+from spooled import PASSES, queues
 from users import outcome
 from versions import BUILDS, NEW, NUMBERS, OLD, program, read, until
 
@@ -138,6 +139,72 @@ class HandOvers(from_060.HandOvers):
         far.launch()
         until(lambda: mounts(far.mount) and "applied" in far.keeper.kept, 60, "clog has mounted")
         self.assert_buffered_and_once_go_both_ways(far.mount, change)
+
+
+class Spool(WithIds, from_040.From040):
+    """The configuration file turns the spool on and off, as an operator would."""
+
+    def configure(self, version, has_spool):
+        with open(self.member.folder + "/clogd.yaml", "w", encoding="utf-8") as file:
+            file.write(f"spool: {self.member.folder}/spool\n" if has_spool else "guard: yes\n")
+        self.member.put(version)
+
+    def setUp(self):
+        super().setUp()
+        self.member.options += ("--config", self.member.folder + "/clogd.yaml")
+        self.path = self.member.path("log/spool/a.log")
+
+    def await_stream(self, lines):
+        until(lambda: read(self.member.path("log/stream")) == lines, 60, f"the log has {lines}")
+
+    def test_a_mount_of_the_old_version_gets_a_spool_without_passthrough(self):
+        self.configure(OLD, False)
+        self.member.start()
+        self.configure(NEW, True)
+        self.member.hand_over()
+        self.shell(f"echo one >> {self.path}")
+        self.await_stream(b"one\n")
+        self.assertIn(b"passthrough needs a new mount" if PASSES else b"needs Linux",
+                      read(self.member.path("status/spool")))
+
+    def test_the_way_back_is_refused_while_files_are_open_or_unsent(self):
+        def assert_refused(version, cause):
+            self.configure(version, False)
+            self.run_program([program(version, "clogd"), "--reload", str(self.member.process.pid)], status=1)
+            self.assertIn("log/spool/a.log " + cause, self.complaint)
+
+        self.configure(NEW, True)
+        self.member.start()
+        with open(self.path, "ab", buffering=0) as file:
+            assert_refused(OLD, "is open")
+            self.shell("echo yes > mnt/log/compact")
+            file.write(b"one\n")
+        until(lambda: b"4 bytes" in read(self.member.path("status/spool")))
+        assert_refused(NEW, "has unsent lines")
+        self.shell("echo no > mnt/log/compact")
+        self.await_stream(b"one\n")
+        until(lambda: not queues(self.member.folder + "/spool"), what="nothing is left")
+        self.configure(OLD, False)
+        self.member.hand_over()
+        self.assert_told(self.member, "event=mount_continued", 1)
+        self.assertEqual(outcome(os.stat, self.path), errno.ENOENT)
+        # The kernel still treats the mount as one with passthrough.
+        self.shell("echo two > mnt/append; echo three >> mnt/log/buffered; mkdir mnt/cfg; echo yes > mnt/cfg/compact;"
+                   "echo long > mnt/cfg/keys/a; truncate -s 2 mnt/cfg/keys/a; chown 0 mnt/log/lines")
+        self.assertEqual(self.shell("cat mnt/log/stream mnt/cfg/keys/a"), b"one\ntwo\nthree\nlo")
+
+    def test_unsent_lines_wait_for_the_next_upgrade(self):
+        self.configure(NEW, True)
+        self.member.start()
+        with open(self.path, "ab", buffering=0) as file:
+            self.shell("echo yes > mnt/log/compact")
+            file.write(b"one\n")
+        for version, lines in (OLD, b""), (NEW, b"one\n"):
+            self.assertEqual(self.member.stop(), 0)
+            self.configure(version, version == NEW)
+            self.member.start()
+            self.shell("echo no > mnt/log/compact")
+            self.await_stream(lines)
 
 
 class Mixed(under_load.Serving):
