@@ -229,10 +229,16 @@ struct removal {
 	const char *folder;
 };
 
-static int refuse_queue(void *arg, const char *name)
+/* Anything but the folder's own files may be lines. */
+static int refuse_others(void *arg, const char *name)
 {
-	struct directory_queue queue;
-	return directory_parse_queue(&queue, ((const struct removal *)arg)->folder, name) ? -ENOTEMPTY : 0;
+	static const char *const own[] = {DIRECTORY_ABOUT, DIRECTORY_NAMES, NEW_LINK, DIRECTORY_STATE ".0",
+	                                  DIRECTORY_STATE ".1"};
+	(void)arg;
+	for (size_t i = 0; i < sizeof own / sizeof own[0]; i++)
+		if (strcmp(name, own[i]) == 0)
+			return 0;
+	return strspn(name, HEX) == DIGITS && strcmp(name + DIGITS, MARKS) == 0 ? 0 : -ENOTEMPTY;
 }
 
 static int remove_name(void *arg, const char *name)
@@ -252,7 +258,7 @@ static int remove_entry(void *arg, const char *name)
 int directory_remove_folder(const struct directory *dir, const char *folder)
 {
 	struct removal removal = {dir, folder};
-	int rc = directory_list(dir, folder, NULL, refuse_queue, &removal);
+	int rc = directory_list(dir, folder, NULL, refuse_others, NULL);
 	if (rc == 0) {
 		directory_list(dir, folder, DIRECTORY_NAMES, remove_name, &removal);
 		rc = directory_list(dir, folder, NULL, remove_entry, &removal);

@@ -56,7 +56,7 @@ void directory_name_folder(char folder[DIRECTORY_FOLDER_SIZE], const char *log);
 bool directory_is_folder(const char *name);
 /* Creates whatever the folder lacks. An existing description stays. */
 int directory_prepare(const struct directory *dir, const char *folder, const char *about);
-/* Removes a folder with all but its queues. If it has any, it stays. */
+/* Removes a folder, unless it has a queue or an unknown file. */
 int directory_remove_folder(const struct directory *dir, const char *folder);
 /* Calls cb with each name in a folder, or in its subfolder unless that is NULL, until it returns an error. */
 int directory_list(const struct directory *dir, const char *folder, const char *subfolder,

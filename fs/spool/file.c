@@ -48,7 +48,7 @@ static int load(struct handle *handle, const char *bytes, size_t size)
 		handle_destroy(handle);
 		return 0;
 	}
-	/* Without the queue, lines would go where nobody reads them. A new mount makes the writer open its file again. */
+	/* Without the queue, lines would go where nobody reads them. A new mount ends the file instead. */
 	struct queue *const queue = fs->spool.spool != NULL ? find_queue(fs->spool.spool, kept->value) : NULL;
 	if (queue == NULL)
 		return -EPROTO;

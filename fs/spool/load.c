@@ -70,6 +70,10 @@ static int load_log(struct spool *spool, const char *folder)
 		rc = directory_list(&spool->dir, folder, NULL, load_queue, log);
 	if (rc == 0)
 		rc = progress_load(&spool->dir, folder, &sender->progress, &sender->pieces, &rows);
+	if (rc == PROGRESS_DAMAGED && !TAILQ_EMPTY(&log->queues))
+		report_repeat(log, 0,
+		              "a state file is torn or damaged, so the lines that were sent last may be sent again");
+	rc = MIN(rc, 0);
 	apply_rows(log, &rows);
 	buffer_finish(&rows);
 	sender->is_unsure = (sender->progress.batch.flags & PROGRESS_BATCH) != 0;

@@ -86,6 +86,7 @@ struct log_sender {
 	bool is_dirty;          /* the progress differs from what is saved */
 	bool is_unsure;         /* an earlier try of the batch may have stored it */
 	bool is_behind;         /* the last batch was full */
+	bool has_failed;        /* the last round has */
 	int refusal;            /* of the last try */
 	uint64_t batch_ms;      /* no new batch before then, unless it is full */
 	uint64_t retry_ms;      /* no try before then */

@@ -83,6 +83,7 @@ int progress_decode(const void *bytes, size_t size, struct progress *progress, s
 	if (used > size || progress_checksum((const char *)bytes + CHECKED, used - CHECKED) != head.checksum)
 		return -EBADMSG;
 	*progress = head.progress;
+	pieces->size = rows->size = 0;
 	const int rc = buffer_add(pieces, (const char *)bytes + sizeof head, pieces_size);
 	return rc != 0 ? rc : buffer_add(rows, (const char *)bytes + sizeof head + pieces_size, rows_size);
 }
@@ -128,28 +129,39 @@ static int read_state(const struct directory *dir, const char *folder, unsigned 
 	return rc;
 }
 
+/* Takes the state in these bytes if it is newer than the one at hand. A file that was never written has only zeros. */
+static int take_newer(const struct buffer *bytes, struct progress *progress, struct buffer *pieces, struct buffer *rows)
+{
+	static const struct head unwritten;
+	struct buffer older[2] = {{0}, {0}};
+	struct head head;
+	if (bytes->size < sizeof head)
+		return -EBADMSG;
+	memcpy(&head, bytes->data, sizeof head);
+	if (memcmp(&head, &unwritten, sizeof head) == 0)
+		return 0;
+	if (head.progress.sequence > progress->sequence)
+		return progress_decode(bytes->data, bytes->size, progress, pieces, rows);
+	const int rc = progress_decode(bytes->data, bytes->size, &head.progress, &older[0], &older[1]);
+	buffer_finish(&older[0]);
+	buffer_finish(&older[1]);
+	return rc;
+}
+
 int progress_load(const struct directory *dir, const char *folder, struct progress *progress, struct buffer *pieces,
                   struct buffer *rows)
 {
-	int rc = 0;
+	int outcome = 0;
 	*progress = (struct progress){0};
-	for (unsigned slot = 0; slot < 2 && rc == 0; slot++) {
+	for (unsigned slot = 0; slot < 2; slot++) {
 		struct buffer bytes = {0};
-		struct buffer found[2] = {{0}, {0}};
-		struct progress candidate;
-		rc = read_state(dir, folder, slot, &bytes);
+		int rc = read_state(dir, folder, slot, &bytes);
 		if (rc == 0)
-			rc = progress_decode(bytes.data, bytes.size, &candidate, &found[0], &found[1]);
-		const bool is_newer = rc == 0 && candidate.sequence > progress->sequence;
-		buffer_finish(is_newer ? pieces : &found[0]);
-		buffer_finish(is_newer ? rows : &found[1]);
+			rc = take_newer(&bytes, progress, pieces, rows);
 		buffer_finish(&bytes);
-		if (is_newer) {
-			*progress = candidate;
-			*pieces = found[0];
-			*rows = found[1];
-		}
-		rc = rc == -EBADMSG ? 0 : rc;
+		if (rc != 0 && rc != -EBADMSG)
+			return rc;
+		outcome = rc != 0 ? PROGRESS_DAMAGED : outcome;
 	}
-	return rc;
+	return outcome;
 }

@@ -9,7 +9,7 @@
 #include "fs/mount/format.h"
 #include "fs/spool/directory.h"
 
-#define PROGRESS_PIECES_MAX 512U      /* of a batch */
+#define PROGRESS_PIECES_MAX 4096U     /* of a batch */
 #define PROGRESS_SIZE_MAX (64U << 20) /* bytes of a file that is read; far more than all queues need */
 
 /* A place in a queue: a byte, and the index of the first mark that may cover it. */
@@ -79,7 +79,7 @@ void progress_add_loss(struct progress_loss *sum, const struct progress_loss *lo
 struct progress_loss progress_loss(const char *name, uint64_t lines, uint64_t size, uint64_t time_ns);
 uint32_t progress_checksum(const void *data, size_t size);
 
-/* Encodes into an empty buffer; and decodes, adding to two empty ones. -ENOMEM, -EBADMSG. */
+/* Encodes into an empty buffer; and decodes, which changes nothing at -EBADMSG. Both may return -ENOMEM. */
 int progress_encode(const struct progress *progress, const struct buffer *pieces, const struct buffer *rows,
                     struct buffer *bytes);
 int progress_decode(const void *bytes, size_t size, struct progress *progress, struct buffer *pieces,
@@ -88,7 +88,9 @@ int progress_decode(const void *bytes, size_t size, struct progress *progress, s
 /* Writes and syncs the file that the sequence chooses. After an error, save again with the same sequence. Blocks. */
 int progress_save(const struct directory *dir, const char *folder, const struct progress *progress,
                   const struct buffer *pieces, const struct buffer *rows);
-/* Syncs both files, and gives the newer one that is intact; all zeros if there is none. Blocks. */
+/* Syncs both files, and gives the newer one that is intact; all zeros if there is none. Returns
+ * PROGRESS_DAMAGED if a file is torn, damaged or missing. Blocks. */
+#define PROGRESS_DAMAGED 1
 int progress_load(const struct directory *dir, const char *folder, struct progress *progress, struct buffer *pieces,
                   struct buffer *rows);
 

@@ -5,11 +5,12 @@
 
 #include <sys/param.h>
 
-#define MARGIN_SIZE (64U << 20) /* free bytes that the spool leaves, so that writes do not fail between two looks */
-#define LEAST_SIZE (8U << 20)   /* that it may take, however full others have made the disk */
-#define USERS_MAX 64U           /* that are told apart; further ones with lines share the last place */
-#define SLACK 64U               /* a drop frees this share of the limit more than it has to */
-#define SPAN 16U                /* and may reach this share of its lines' ages past the user's other logs */
+#define MARGIN_SIZE (64U << 20)    /* free bytes that the spool leaves, so that writes do not fail between two looks */
+#define LEAST_SIZE (8U << 20)      /* that it may take, however full others have made the disk */
+#define DROP_SIZE_MAX (128U << 20) /* that one round reads to count its lines */
+#define USERS_MAX 64U              /* that are told apart; further ones with lines share the last place */
+#define SLACK 64U                  /* a drop frees this share of the limit more than it has to */
+#define SPAN 16U                   /* and may reach this share of its lines' ages past the user's other logs */
 
 struct share {
 	uid_t uid;
@@ -112,5 +113,6 @@ void quota_plan(struct spool *spool)
 	}
 	/* The user goes down to the next one's size. From there on, all lose alike. */
 	const uint64_t excess = spool->usage - limit;
-	order(spool, most.uid, MIN(excess, most.size - second_size + excess / count / count) + limit / SLACK);
+	const uint64_t size = MIN(excess, most.size - second_size + excess / count / count) + limit / SLACK;
+	order(spool, most.uid, MIN(size, DROP_SIZE_MAX));
 }

@@ -10,11 +10,11 @@
 #define LINE_SIZE_MAX SERVICE_RECORD_SIZE_MAX /* with the newline; a longer line is split */
 #define RECORD_OVERHEAD 8U                    /* bytes that a record counts besides its value and attributes */
 #define UTF8_TAIL_MAX 3U
+#define FEW_PIECES 64U /* with which the progress of 500 queues fits in DIRECTORY_STATE_SIZE */
 
 /* A pass over lines, which either makes records of them or only counts them. */
 struct pass {
 	struct round *round;
-	char *bytes; /* LINE_SIZE_MAX of them, for reading */
 	bool drops;
 	bool repeats;  /* the pieces are given, so each is taken whole */
 	uint64_t room; /* bytes that it may still take */
@@ -101,7 +101,7 @@ static size_t take_bytes(struct pass *pass, size_t size, const struct service_at
 {
 	const size_t overhead = RECORD_OVERHEAD +
 	                        (attributes != NULL ? (size_t)service_attributes_size(attributes) : 0);
-	char *const bytes = pass->bytes;
+	char *const bytes = pass->round->bytes;
 	size_t taken = 0;
 	for (const char *newline; (newline = memchr(bytes + taken, '\n', size - taken)) != NULL;) {
 		const size_t line_size = (size_t)(newline + 1 - bytes) - taken;
@@ -109,7 +109,7 @@ static size_t take_bytes(struct pass *pass, size_t size, const struct service_at
 			return taken;
 		taken += line_size;
 	}
-	/* Without a newline, the bytes begin a line that is too long; or end a given piece where such a line was split. */
+	/* These bytes begin a line that is too long, or end a given piece where such a line was split. */
 	if (taken > 0 || (size < LINE_SIZE_MAX && !pass->repeats))
 		return taken;
 	const size_t cut = size == LINE_SIZE_MAX ? split_size(bytes) : size;
@@ -126,7 +126,8 @@ static void take_piece(struct pass *pass, struct round_queue *queue, struct prog
 	uint64_t position = piece->begin;
 	while (position < piece->end && !pass->is_full) {
 		const size_t size = MIN(piece->end - position, LINE_SIZE_MAX);
-		queue->standing.damage = directory_read(pass->round->dir, queue->file, pass->bytes, size, position);
+		queue->standing.damage = directory_read(pass->round->dir, queue->file, pass->round->bytes, size,
+		                                        position);
 		const size_t taken = queue->standing.damage == 0 ? take_bytes(pass, size, attributes) : 0;
 		if (taken == 0)
 			break;
@@ -220,9 +221,9 @@ static void skip_freed(const struct round *round)
 	}
 }
 
-static void drop_lines(struct round *round, char *bytes)
+static void drop_lines(struct round *round)
 {
-	struct pass pass = {.round = round, .bytes = bytes, .drops = true, .room = round->drop.size};
+	struct pass pass = {.round = round, .drops = true, .room = round->drop.size};
 	for (struct round_queue *queue; pass.room > 0 && (queue = oldest(&pass)) != NULL;) {
 		if (round->dropped.lines > 0 && queue->standing.next_ns > round->drop.until_ns)
 			break;
@@ -242,10 +243,11 @@ static uint32_t checksum_of(const struct round *round)
 	return progress_checksum(round->records.data.data, round->records.data.size);
 }
 
-static int make_batch(struct round *round, char *bytes)
+static int make_batch(struct round *round)
 {
 	struct progress *const progress = &round->progress;
-	struct pass pass = {.round = round, .bytes = bytes, .room = round->batch_size};
+	struct pass pass = {.round = round, .room = round->batch_size};
+	const size_t pieces_max = round->lacks_room ? FEW_PIECES : PROGRESS_PIECES_MAX;
 	progress->batch = round->plan;
 	progress->batch.loss = progress->loss;
 	progress->loss = (struct progress_loss){0};
@@ -256,7 +258,7 @@ static int make_batch(struct round *round, char *bytes)
 		queue->standing.row.batch_lines += (uint32_t)pass.lines;
 		if (pass.status == 0 && pass.lines > 0)
 			pass.status = buffer_add(&round->pieces, &piece, sizeof piece);
-		pass.is_full = pass.is_full || round->pieces.size == PROGRESS_PIECES_MAX * sizeof piece;
+		pass.is_full = pass.is_full || round->pieces.size == pieces_max * sizeof piece;
 	}
 	round->is_full = pass.is_full;
 	progress->batch.checksum = checksum_of(round);
@@ -265,10 +267,10 @@ static int make_batch(struct round *round, char *bytes)
 	return pass.status;
 }
 
-static int repeat_batch(struct round *round, char *bytes)
+static int repeat_batch(struct round *round)
 {
 	const struct progress_piece *const pieces = round->pieces.data;
-	struct pass pass = {.round = round, .bytes = bytes, .repeats = true, .status = add_loss(round)};
+	struct pass pass = {.round = round, .repeats = true, .status = add_loss(round)};
 	for (size_t i = 0; i < round->pieces.size / sizeof *pieces && pass.status == 0 && !round->is_spoiled; i++) {
 		struct progress_piece piece = pieces[i];
 		const size_t at = SEARCH_FIRST(n, 0, round->queue_count, round->queues[n].file->number >= piece.number);
@@ -332,15 +334,15 @@ static void free_space(const struct round *round)
 void round_run(struct round *round)
 {
 	const bool has_batch = round->progress.batch.flags & PROGRESS_BATCH;
-	char *const bytes = malloc(LINE_SIZE_MAX);
-	int rc = bytes != NULL ? remove_retired(round) : -ENOMEM;
+	round->bytes = malloc(LINE_SIZE_MAX);
+	int rc = round->bytes != NULL ? remove_retired(round) : -ENOMEM;
 	if (rc == 0) {
 		skip_freed(round);
-		drop_lines(round, bytes);
+		drop_lines(round);
 	}
 	if (rc == 0 && round->makes_records)
-		rc = has_batch ? repeat_batch(round, bytes) : make_batch(round, bytes);
-	free(bytes);
+		rc = has_batch ? repeat_batch(round) : make_batch(round);
+	free(round->bytes);
 	if (rc == 0 && !has_batch)
 		sync_lines(round);
 	if (rc == 0)

@@ -60,6 +60,8 @@ struct round {
 	struct progress_batch plan;
 	uint64_t batch_size; /* the bytes that a new one may have, up to ROUND_BATCH_SIZE */
 	uint64_t free_size;  /* a queue's sent bytes are freed once they are so many */
+	bool lacks_room;     /* the state files may not be able to grow */
+	char *bytes;         /* private: for reading */
 	/* Set by the round. */
 	int status;
 	struct service_builder records;

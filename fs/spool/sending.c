@@ -276,6 +276,7 @@ static void round_done(struct lane_job *job)
 	struct spool_log *const log = sending->log;
 	struct round *const round = &sending->round;
 	log->sender.round = NULL;
+	log->sender.has_failed = round->status != 0;
 	log->sender.drop.size = round->drop.size > 0 ? 0 : log->sender.drop.size;
 	if (round->status == 0) {
 		take_round(log, round);
@@ -357,6 +358,7 @@ static void start_round(struct spool_log *log, const struct service_state *state
 	                        .progress = sender->progress,
 	                        .drop = sender->drop,
 	                        .makes_records = sends,
+	                        .lacks_room = sender->has_failed,
 	                        .plan = plan_batch(state)};
 	if (sends && state->id_window_ms == 0)
 		round->progress.batch.flags &= ~(uint32_t)PROGRESS_ID;

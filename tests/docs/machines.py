@@ -55,12 +55,12 @@ def kill_members():
 
 
 class Machine:
-    """A machine as far as a member can tell: its own network, name, /etc, /mnt and /var/lib."""
+    """A machine as far as a member can tell: its own network, name, /etc, /mnt, /var/lib and /var/spool."""
 
     def __init__(self, number, name, folder):
         self.name = name
         self.folder = f"{folder}/{name}"
-        for part in ("home", "etc", "work", "mnt", "lib"):
+        for part in ("home", "etc", "work", "mnt", "lib", "spool"):
             os.makedirs(f"{self.folder}/{part}")
         run("ip", "netns", "add", name)
         run("ip", "link", "add", f"b{number}", "type", "veth", "peer", "name", "eth0", "netns", name)
@@ -69,7 +69,7 @@ class Machine:
         for link in ("lo", "eth0"):
             run("ip", "-n", name, "link", "set", link, "up")
         begin = (f"hostname {name} && cd {self.folder} && mount --bind mnt /mnt && mount --bind lib /var/lib && "
-                 "mkdir -p spool && mount --bind spool /var/spool && "
+                 "mount --bind spool /var/spool && "
                  f"mount -t overlay etc -o lowerdir=/etc,upperdir=$PWD/etc,workdir=$PWD/work /etc && "
                  f"sed 's/.* {name}$/127.0.1.1 {name}/' {folder}/hosts > /etc/hosts &&"  # as Debian's installer does
                  f"systemd-sysusers {SERVICE}/sysusers.conf 2> /dev/null &&"  # as the package does

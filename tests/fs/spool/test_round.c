@@ -204,7 +204,8 @@ static void a_torn_save_leaves_the_state_before(void **state)
 		char byte = 0;
 		assert_int_equal(pread(fd, &byte, 1, place), 1);
 		assert_int_equal(pwrite(fd, &(char){(char)~byte}, 1, place), 1);
-		assert_int_equal(progress_load(&dir, FOLDER, &current.progress, &current.pieces, &rows), 0);
+		assert_int_equal(progress_load(&dir, FOLDER, &current.progress, &current.pieces, &rows),
+		                 PROGRESS_DAMAGED);
 		assert_int_equal(current.progress.sequence, 1);
 		assert_int_equal(pwrite(fd, &byte, 1, place), 1);
 	}

@@ -99,7 +99,8 @@ class Spooling:
 
     def fill_to_cap(self, log="log"):
         """With two records. The log then refuses appends, until it is trimmed."""
-        self.shell(f"echo cap=1MiB > mnt/{log}/retention; dd if=/dev/zero of=mnt/{log}/append bs=600k count=2 status=none")
+        self.shell(f"echo cap=1MiB > mnt/{log}/retention;"
+                   f"dd if=/dev/zero of=mnt/{log}/append bs=600k count=2 status=none")
 
     def status(self):
         return read(self.mount + "/status/spool").decode()

@@ -129,7 +129,8 @@ class Names(SpoolTest):
         os.rename(self.at("b"), self.at("a.log"))
         new.write(b"5\n")
         self.await_stream(b"1\n2\n3\n4\n5\n")
-        self.assertEqual(({one["clog.file"] for one in self.records()}, os.listdir(self.at(""))), ({"a.log"}, ["a.log"]))
+        self.assertEqual({one["clog.file"] for one in self.records()}, {"a.log"})
+        self.assertEqual(os.listdir(self.at("")), ["a.log"])
 
     def test_locks_exclude(self):
         first, second = self.open("a.lck"), self.open("a.lck")

@@ -107,7 +107,7 @@ class Outages(OutageTest):
             flood.write(numbered(turn * 1024, 1024, 1024))
             until(lambda: metric(self.mount, "clog_spool_bytes") <= 9 * MIB, 60, "lines are dropped")
         quiet.write(b"quiet\n")
-        until(lambda: sum(os.stat(path).st_blocks for path in queues(self.spool)) * 512 < 10 * MIB, 60, "space is freed")
+        until(lambda: sum(os.stat(path).st_blocks for path in queues(self.spool)) * 512 < 10 * MIB, 60, "it is freed")
         found = self.shell(f"grep -hz . {self.spool}/app.*/*-* | grep -a -e alice -e quiet -e '^0*40959$'")
         self.assertEqual([line.lstrip(b"0\0") for line in found.splitlines()], [b"alice", b"40959", b"quiet"])
         self.restart_owner()
@@ -186,7 +186,8 @@ class OutagesOverTheNetwork(ClientTest, Outages):
 
     def test_prometheus_and_clog_status_see_its_waiting_lines(self):
         def get(path):
-            with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(f"http://{self.METRICS}{path}") as got:
+            direct = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+            with direct.open(f"http://{self.METRICS}{path}") as got:
                 return got.read().decode()
         self.begin_outage()
         add(self.at("a", "app"), b"one\n")

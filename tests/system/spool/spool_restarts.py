@@ -4,6 +4,7 @@ import errno
 import fcntl
 import glob
 import os
+import shutil
 import signal
 import struct
 import subprocess
@@ -108,7 +109,7 @@ class Restarts(RestartTest):
         self.member.kill()
         self.member.keeper.drop()
         with open(max(states, key=sequence), "r+b") as state:
-            state.write(b"torn")
+            state.write(bytes(len(read(state.name))))
         self.member.start()
 
     def test_a_batch_whose_answer_was_lost_is_not_stored_twice(self):
@@ -136,6 +137,7 @@ class Restarts(RestartTest):
         self.member.start()
         add(self.at("b"), b"new\n")
         self.await_stream(lines + rest + b"new\n")
+        self.assert_told(self.member, "a state file is torn or damaged", 1)
 
     def test_a_folder_without_its_log_is_kept(self):
         file = self.open("a", os.O_WRONLY)
@@ -158,7 +160,7 @@ class OnItsOwnDisk(RestartTest):
     def setUp(self):
         super().setUp()
         self.disk = self.member.folder + "/disk"
-        self.shell("mkdir disk; truncate -s 64M image; mkfs.ext4 -q -m 0 image; mount -o loop image disk; chmod 755 disk")
+        self.shell("mkdir disk; truncate -s 64M image; mkfs.ext4 -q -m 0 image; mount -o loop image disk")
         self.member.spool = self.disk + "/spool"
         self.member.start()
 
@@ -176,7 +178,7 @@ class OnItsOwnDisk(RestartTest):
         self.member.kill()
         self.member.keeper.drop()
         self.shell("umount -l mnt")
-        until(lambda: subprocess.run(["umount", self.disk], capture_output=True).returncode == 0, what="it is unmounted")
+        until(lambda: subprocess.run(["umount", self.disk], capture_output=True).returncode == 0, what="unmounted")
         self.shell("mount -o loop image disk")
         self.member.start()
         self.shell("echo 2 > mnt/log/first")
@@ -191,7 +193,7 @@ class OnItsOwnDisk(RestartTest):
         if PASSES:  # so that it has noted nothing of these lines
             self.member.process.send_signal(signal.SIGSTOP)
         file.write(lines)
-        self.shell("cat /dev/zero > disk/filler 2> /dev/null; sync -f disk; cat /dev/zero >> disk/filler 2> /dev/null; :")
+        self.shell("for turn in 1 2; do cat /dev/zero >> disk/filler 2> /dev/null; sync -f disk; done")
         (self.crash if PASSES else self.member.hand_over)()
         self.await_stream(b"first\n" + lines)
 
@@ -200,7 +202,7 @@ class OnItsOwnDisk(RestartTest):
         file = self.open("a")
         for turn in range(80):
             file.write(numbered(turn * 1024, 1024, 1024))
-            until(lambda: os.statvfs(self.disk).f_bavail * os.statvfs(self.disk).f_frsize > 3 * MIB, 60, "there is room")
+            until(lambda: shutil.disk_usage(self.disk).free > 3 * MIB, 60, "there is room")
         self.assertIn("its disk has room for only", self.status())
         self.assert_told(self.member, "event=spool_lost")
 
