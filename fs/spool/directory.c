@@ -389,6 +389,26 @@ int directory_read(const struct directory *dir, const struct directory_queue *qu
 	return read_file(dir, queue->path, to, size, position);
 }
 
+int directory_cut_zeros(const struct directory *dir, const struct directory_queue *queue)
+{
+	char page[PAGE];
+	struct stat attr;
+	const int fd = directory_open_queue(dir, queue, O_RDWR);
+	if (fd < 0 || fstat(fd, &attr) != 0)
+		return fd < 0 ? fd : closing(fd, -errno);
+	off_t end = attr.st_size;
+	for (ssize_t rest = 0; rest == 0 && end > 0;) {
+		const off_t begin = (end - 1) / PAGE * PAGE;
+		rest = pread(fd, page, (size_t)(end - begin), begin);
+		if (rest != end - begin)
+			return closing(fd, -EIO);
+		while (rest > 0 && page[rest - 1] == '\0')
+			rest--;
+		end = begin + rest;
+	}
+	return closing(fd, end < attr.st_size ? outcome(ftruncate(fd, end)) : 0);
+}
+
 int directory_end_line(const struct directory *dir, const struct directory_queue *queue)
 {
 	struct stat attr;
@@ -399,7 +419,7 @@ int directory_end_line(const struct directory *dir, const struct directory_queue
 	if (rc != 0 || last == '\n')
 		return rc;
 	const int fd = directory_open_queue(dir, queue, O_WRONLY | O_APPEND);
-	return fd < 0 ? fd : closing(fd, write(fd, "\n", 1) == 1 ? 1 : -errno);
+	return fd < 0 ? fd : closing(fd, outcome(write(fd, "\n", 1)));
 }
 
 int directory_sync(const struct directory *dir, struct directory_queue *queue)

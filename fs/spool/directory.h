@@ -81,7 +81,9 @@ bool directory_parse_queue(struct directory_queue *queue, const char *folder, co
 int directory_open_queue(const struct directory *dir, const struct directory_queue *queue, int flags);
 /* Whether any process or the kernel has the lines open for writing. */
 bool directory_has_writer(const struct directory *dir, const struct directory_queue *queue);
-/* Adds a newline if the last line lacks one. Returns 1 if it has. */
+/* Removes the zeros at the end, which a power cut leaves in place of unsynced bytes. There must be no writer. */
+int directory_cut_zeros(const struct directory *dir, const struct directory_queue *queue);
+/* Adds a newline if the last line lacks one. */
 int directory_end_line(const struct directory *dir, const struct directory_queue *queue);
 /* Reads exactly so many bytes; -ENODATA if the file ends before. */
 int directory_read(const struct directory *dir, const struct directory_queue *queue, void *to, size_t size,

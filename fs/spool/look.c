@@ -55,10 +55,12 @@ static void sight(const struct directory *dir, struct sighting *sighting)
 	sighting->status = fstatat(dir->fd, file->path, &attr, 0) != 0 ? -errno : 0;
 	if (sighting->status != 0)
 		return;
-	const int added = sighting->seals ? directory_end_line(dir, file) : 0;
-	sighting->seals = sighting->seals && added >= 0;
-	sighting->size = (uint64_t)attr.st_size + (added > 0);
 	sighting->mtime_ns = (uint64_t)attr.st_mtim.tv_sec * SECOND_NS + (uint64_t)attr.st_mtim.tv_nsec;
+	if (sighting->seals && sighting->is_unseen)
+		directory_cut_zeros(dir, file);
+	if (sighting->seals)
+		sighting->seals = directory_end_line(dir, file) == 0 && fstatat(dir->fd, file->path, &attr, 0) == 0;
+	sighting->size = (uint64_t)attr.st_size;
 }
 
 /* Without its mark, as on a full disk, a line gets a later time. */

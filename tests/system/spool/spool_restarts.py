@@ -139,6 +139,18 @@ class Restarts(RestartTest):
         self.await_stream(lines + rest + b"new\n")
         self.assert_told(self.member, "a state file is torn or damaged", 1)
 
+    def test_the_zeros_that_a_power_cut_leaves_are_no_line(self):
+        files = [self.open(name) for name in "abc"]
+        self.member.kill()
+        self.member.keeper.drop()
+        for file in files:
+            file.close()
+        for path, rest in zip(queues(self.member.spool), (b"a\0\n", b"", b"torn")):
+            add(path, rest + bytes(3 * MIB + 5))
+        self.member.start()
+        until(lambda: not queues(self.member.spool), what="all is sent")
+        self.assertEqual(self.stream(), b"a\0\ntorn\n")
+
     def test_a_folder_without_its_log_is_kept(self):
         file = self.open("a", os.O_WRONLY)
         file.write(b"half")
