@@ -124,7 +124,7 @@ static void each_kind_has_the_operations_that_its_mode_promises(void **state)
 }
 
 /* A kind that skips a check of rights needs its own, and a test of that in tests/system/. */
-static void only_keys_jobs_drafts_and_buffered_skip_checks_of_rights(void **state)
+static void only_keys_jobs_drafts_buffered_and_spool_skip_checks_of_rights(void **state)
 {
 	const unsigned others = FILE_SKIPS_ONCE_AT_CREATE | FILE_SKIPS_ONCE_AT_WRITE | FILE_SKIPS_ONCE_AT_END |
 	                        FILE_SKIPS_CUT_AT_WRITE;
@@ -134,6 +134,8 @@ static void only_keys_jobs_drafts_and_buffered_skip_checks_of_rights(void **stat
 		const bool only_reports = kind == NODE_BUFFERED || kind == NODE_ONCE_FILE; /* at a close */
 		if (kind == NODE_KEYS)
 			assert_int_equal(file_table[node_type(kind)->ops]->skips, FILE_SKIPS_RIGHT_AT_CREATE);
+		else if (kind == NODE_SPOOL || kind == NODE_SPOOL_FILE)
+			assert_int_equal(file_table[node_type(kind)->ops]->skips, FILE_SKIPS_ALL);
 		else if (node_type(kind)->mode != 0 && kind != NODE_KEY)
 			assert_int_equal(file_table[node_type(kind)->ops]->skips & ~others,
 			                 is_job || draft_is(kind) || only_reports ? FILE_SKIPS_OPENER_AT_END : 0);
@@ -282,7 +284,7 @@ int main(void)
 		cmocka_unit_test(flags_keep_their_released_kinds),
 		cmocka_unit_test(what_may_be_written_is_known),
 		cmocka_unit_test(each_kind_has_the_operations_that_its_mode_promises),
-		cmocka_unit_test(only_keys_jobs_drafts_and_buffered_skip_checks_of_rights),
+		cmocka_unit_test(only_keys_jobs_drafts_buffered_and_spool_skip_checks_of_rights),
 		cmocka_unit_test(an_id_of_any_log_and_number_means_the_same_to_the_next_process),
 		cmocka_unit_test(extended_kinds_have_any_log_and_reader_and_a_code_that_no_release_uses),
 		cmocka_unit_test(buffered_has_the_code_of_lines_and_an_id_that_lines_never_gets),
