@@ -255,7 +255,7 @@ class DropIn(Container):
         get() { curl -fsS -m $patience_s "http://127.0.0.1$1"; }
         shipped() { await grep -qsx "${@: -1}" /shipped; same "$(cat /shipped)" "$(printf '%s\n' "$@")"; }
         runs() { property nginx InvocationID; property rsyslog InvocationID; }
-        waits() { [ "$(property $1 SubState)" = condition ]; }
+        waits() { [ "$(property "$1" SubState)" = condition ]; }
         others() { for n in 2 3; do
           systemd-run -u n$n clogd --data /var/n$n --name n$n --peer 127.0.0.1:740$n --join 127.0.0.1:7401; done; }
         """
@@ -326,6 +326,70 @@ class DropIn(Container):
 
     def test_the_same_file_serves_a_client(self):
         self.survive("clog-mount@mnt-clog", SERVER + "systemctl start clogd $unit; mkdir /mnt/clog/web")
+
+    def lose_the_mount(self, unit, start):
+        self.boot(f"unit={unit}\n{start}" + """
+            # A mount that systemd has not stored is lost, as every mount is in a crash on Linux before 6.9.
+            mkdir /etc/systemd/system/$unit.service.d
+            printf '[Service]\nFileDescriptorStoreMax=0\n' > /etc/systemd/system/$unit.service.d/store.conf
+            systemctl daemon-reload
+            systemctl stop $unit; systemctl start $unit
+            systemctl start nginx
+            first=$(property nginx InvocationID)
+            kill -9 "$(property $unit MainPID)"
+            await renewed nginx $first
+            get /crashed
+            await grep -qx /crashed /mnt/clog/web/stream
+            is app inactive""")
+
+    def test_a_daemon_is_restarted_if_a_crash_ends_the_mount(self):
+        self.lose_the_mount("clogd", self.MEMBER)
+
+    def test_a_daemon_is_restarted_if_a_crash_ends_the_mount_of_a_client(self):
+        self.lose_the_mount("clog-mount@mnt-clog", SERVER + "systemctl start clogd $unit; mkdir /mnt/clog/web")
+
+    def test_names_with_an_escape_are_stopped_and_restarted_too(self):
+        self.write("etc/systemd/system/site@.service", """[Service]
+            ExecStart=/bin/tail -f /dev/null
+            ExecStop=/bin/sh -c 'echo %I >> /mnt/bus-stop/append'""")
+        self.boot(SERVER + r"""
+            unit='clog-mount@mnt-bus\x2dstop' site='site@my\x2dshop'
+            install -d -o clog /mnt/bus-stop
+            cp /etc/clog/mount-mnt-clog.conf '/etc/clog/mount-mnt-bus\x2dstop.conf'
+            mkdir /etc/systemd/system/site@.service.d
+            sed 's|mnt-clog|mnt-bus\\x2dstop|g; s|/mnt/clog|/mnt/bus-stop|' \
+              /usr/share/doc/clog/examples/after-clog.conf > /etc/systemd/system/site@.service.d/after-clog.conf
+            systemctl start clogd "$unit" "$site"
+            first=$(property "$site" InvocationID)
+            systemctl restart "$unit"
+            kept "$site" $first
+
+            systemctl stop "$unit"
+            await waits "$site"
+            systemctl start "$unit"
+            await is "$site" active
+            same "$(cat /mnt/bus-stop/log/stream)" my-shop
+
+            second=$(property "$site" InvocationID)
+            echo OPTIONS=--read-only >> '/etc/clog/mount-mnt-bus\x2dstop.conf'  # that takes a new mount
+            systemctl restart "$unit"
+            await logged "$unit" event=mount_not_continued
+            await renewed "$site" $second""")
+
+    def test_a_unit_that_has_just_found_the_new_mount_is_not_restarted(self):
+        self.boot(self.MEMBER + r"""
+            systemctl start app
+            systemctl stop clogd
+            await waits app
+            sed -i '/^ExecStartPost=/i ExecStartPost=+/bin/cat /run/go' /lib/systemd/system/clogd.service
+            mkfifo /run/go
+            systemctl daemon-reload
+            systemctl start --no-block clogd
+            await is app active
+            first=$(property app InvocationID)
+            echo > /run/go
+            await is clogd active
+            kept app $first""")
 
     def test_a_sandboxed_unit_waits_for_a_stopped_member_and_does_not_start_it(self):
         self.boot(self.MEMBER + """

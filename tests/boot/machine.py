@@ -9,6 +9,7 @@ machine, which QEMU boots with Debian's kernel."""
 import ctypes
 import os
 import pathlib
+import re
 import shutil
 import signal
 import subprocess
@@ -23,6 +24,7 @@ from wait import stretched, until  # noqa: E402
 BUILD = pathlib.Path(os.environ.get("CLOG_BUILD", ROOT / "build")).resolve()
 MOUNT = os.environ.get("CLOG_TEST_MOUNT")  # another mount(8), in the bin/ of a folder that has all it needs
 CGROUPS = pathlib.Path("/sys/fs/cgroup")
+FOLDERS = {"bindir": "/usr/bin", "libexecdir": "/usr/libexec", "manual": "/usr/share/doc/clog"}
 
 # A script stops at its first command that fails. `await COMMAND...` repeats one until it succeeds.
 PROLOGUE = r"""
@@ -36,6 +38,8 @@ fails() { ! "$@"; }
 property() { systemctl show --value -p "$2" "$1"; }
 is() { [ "$(property "$1" ActiveState)" = "$2" ]; }
 logged() { [ "$(journalctl -b -q -o cat -u "$1" | grep -c -- "$2")" -ge "${3:-1}" ]; }
+renewed() { is "$1" active && [ "$(property "$1" InvocationID)" != "$2" ]; }
+kept() { same "$(property "$1" Job)$(property "$1" InvocationID)" "$2"; }
 mounted() { grep -q " $1 fuse.clog " /proc/self/mounts; }
 """
 FILES = {
@@ -115,12 +119,12 @@ class Machine(unittest.TestCase):
             shutil.copy(BUILD / "cmd" / name, self.root / "usr/bin")
         source = ROOT / "deploy/systemd"
         shutil.copy(source / "mount.fuse.clog", self.root / "usr/sbin")
+        self.write("usr/libexec/clog/clog-users", (source / "clog-users").read_text(encoding="utf-8"), 0o755)
         for name in ("clogd.service", "clog-mount@.service", "clog-mount-settings@.service"):
             unit = (source / f"{name}.in").read_text(encoding="utf-8")
-            self.write(f"usr/lib/systemd/system/{name}",
-                       unit.replace("@bindir@", "/usr/bin").replace("@manual@", "/usr/share/doc/clog"))
-        self.write("usr/share/doc/clog/examples/after-clog.conf",
-                   (source / "after-clog.conf").read_text(encoding="utf-8"))
+            self.write(f"usr/lib/systemd/system/{name}", re.sub(r"@(\w+)@", lambda key: FOLDERS[key[1]], unit))
+        for name in ("after-clog.conf", "clogd.yaml", "mount.conf", "without-mount.conf"):
+            self.write(f"usr/share/doc/clog/examples/{name}", (source / name).read_text(encoding="utf-8"))
         for name in ("sysusers", "tmpfiles"):
             shutil.copy(source / f"{name}.conf", self.root / f"usr/lib/{name}.d/clog.conf")
         run("systemd-sysusers", f"--root={self.root}", stderr=subprocess.DEVNULL)
