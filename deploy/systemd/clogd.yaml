@@ -5,6 +5,10 @@
 data: /var/lib/clog
 mount: /mnt/clog
 
+# Gives each log a folder spool/ for daemons. Their lines wait here, up to this size, until the cluster has them.
+spool: /var/spool/clog/member
+#spool-size: 1GiB
+
 # Access to the mount. With these settings, the group clog can read, consume and append, besides root and the user clog.
 allow-other: yes
 mode: 660

@@ -4,8 +4,9 @@ import re
 import sys
 import unittest
 
-from machine import ROOT, Container, Emulated, set_apart
+from machine import ROOT, SERVER, Container, Emulated, set_apart
 from pages import blocks, text
+from spool import OldKernel, Spool  # noqa: F401 (unittest finds them here)
 
 CLUSTER, READING = "docs/operate/cluster.md", "docs/guide/reading.md"
 
@@ -18,16 +19,6 @@ def fenced(page, language, word):
 
 LINE = fenced(CLUSTER, "text", "fuse.clog").strip()
 
-# A member without a mount that no boot starts: the servers come back when a script says so.
-SERVER = """
-cd /root
-clog cluster init n1 > /dev/null
-cp n1/*.pem /etc/clog/
-sed '/^mount:/d; /^allow.other:/d' n1/clogd.yaml > /etc/clog/clogd.yaml
-clog cert client ca app --out /etc/clog/client > /dev/null
-chown -R clog /etc/clog/client /etc/clog/*.pem
-printf 'CLOG_SERVER=n1:8400\\nCLOG_TLS=/etc/clog/client\\n' > /etc/clog/mount-mnt-clog.conf
-"""
 # A certificate of another authority. The client trusts both, so it is the server that refuses.
 WRONG_KEY = """
 mkdir other; (cd other; clog cluster init n1; clog cert client ca app --out app) > /dev/null
@@ -166,6 +157,18 @@ class Fstab(Container):
             await pgrep -x clog
             systemctl stop mnt-clog.mount
             await fails pgrep -x clog""")
+
+    def test_a_line_with_a_spool_needs_no_server_at_boot(self):
+        self.boot(SERVER + f"""
+            echo '{LINE.replace("nofail", "nofail,spool=/var/spool/mnt-clog")}' > /etc/fstab
+            systemctl daemon-reload; systemctl start clogd mnt-clog.mount
+            echo one >> /mnt/clog/log/spool/app.log""")
+        self.boot("""
+            has_both() { [ "$(cat /mnt/clog/log/stream)" = $'one\\ntwo' ]; }
+            await is mnt-clog.mount active
+            echo two >> /mnt/clog/log/spool/app.log
+            systemctl start clogd
+            await has_both""")
 
     def test_a_line_with_owner_keeps_it(self):
         self.boot(SERVER + f"""

@@ -3,8 +3,8 @@
 Its /usr is an overlay of this machine's, with clog added as the package installs it. The rest starts nearly empty,
 so none of this machine's services run there. Each boot runs one script, and ends in a power cut.
 
-A Container is booted by systemd-nspawn. systemd has no automounts in a container, so for those there is an Emulated
-machine, which QEMU boots with Debian's kernel."""
+A Container is booted by systemd-nspawn. systemd has no automounts in a container, so for those, and for Linux 6.1,
+there is an Emulated machine, which QEMU boots with Debian's kernel."""
 
 import ctypes
 import os
@@ -41,6 +41,16 @@ logged() { [ "$(journalctl -b -q -o cat -u "$1" | grep -c -- "$2")" -ge "${3:-1}
 renewed() { is "$1" active && [ "$(property "$1" InvocationID)" != "$2" ]; }
 kept() { same "$(property "$1" Job)$(property "$1" InvocationID)" "$2"; }
 mounted() { grep -q " $1 fuse.clog " /proc/self/mounts; }
+"""
+# A member without a mount that no boot starts: the servers come back when a script says so.
+SERVER = """
+cd /root
+clog cluster init n1 > /dev/null
+cp n1/*.pem /etc/clog/
+sed '/^mount:/d; /^allow.other:/d' n1/clogd.yaml > /etc/clog/clogd.yaml
+clog cert client ca app --out /etc/clog/client > /dev/null
+chown -R clog /etc/clog/client /etc/clog/*.pem
+printf 'CLOG_SERVER=n1:8400\\nCLOG_TLS=/etc/clog/client\\n' > /etc/clog/mount-mnt-clog.conf
 """
 FILES = {
     "etc/machine-id": "c109c109c109c109c109c109c109c109\n",

@@ -131,11 +131,12 @@ class Package(InFolder):
                         r"/usr/lib/.*/pkgconfig/clog\.pc", r"/usr/share/man/man8/clogd\.8\.gz",
                         r"/usr/share/man/man1/clog\.1\.gz", "/usr/share/bash-completion/completions/clog",
                         "/usr/share/doc/clog/NOTICE", "/usr/share/doc/clog/LGPL-3",
-                        "/usr/share/doc/clog/GPL-3", "/etc/clog/clogd.yaml"):
+                        "/usr/share/doc/clog/GPL-3", "/etc/clog/clogd.yaml", "/usr/libexec/clog/clog-users"):
             with self.subTest(pattern=pattern):
                 self.assertTrue([place for place in places if re.fullmatch(pattern, place)])
         self.assertEqual(self.mode("/etc/clog"), ("0o750", "root", "clog"))
         self.assertEqual(self.mode("/mnt/clog"), ("0o755", "clog", "clog"))
+        self.assertEqual(self.mode("/var/spool/clog"), ("0o700", "clog", "clog"))
 
     def test_the_service_is_valid_and_waits_for_the_operator(self):
         self.dpkg("--install", self.package)
@@ -165,7 +166,14 @@ class Package(InFolder):
         self.dpkg("--purge", "clog")
         self.assertFalse(os.path.exists(self.path("/etc/clog")))
         self.assertFalse(os.path.exists(self.path("/mnt/clog")))
+        self.assertFalse(os.path.exists(self.path("/var/spool/clog")))
         self.assertTrue(os.path.exists(self.path("/var/lib/clog/store")))
+
+    def test_purging_keeps_unsent_lines(self):
+        self.dpkg("--install", self.package)
+        self.write("var/spool/clog/member/lines", "unsent\n")
+        self.dpkg("--purge", "clog")
+        self.assertTrue(os.path.exists(self.path("/var/spool/clog/member/lines")))
 
 
 class Configuration(InFolder):
@@ -279,9 +287,9 @@ class Recipes(unittest.TestCase):
         manual.check(self.machine, "/usr")
         self.machine.start_service("/lib/systemd/system/clogd.service")
         self.assertEqual(self.machine.shell("echo data >> /mnt/clog/append; clog read 0"), "data\n")
-        self.machine.shell("systemctl stop clogd")
+        self.machine.shell("test -d /mnt/clog/log/spool; systemctl stop clogd")
 
-        places = ["/usr/bin/clogd", CONFIGURATION, "/var/lib/clog"]
+        places = ["/usr/bin/clogd", CONFIGURATION, "/var/lib/clog", "/var/spool/clog"]
         left = list(places)
         table = Path(ROOT, "docs/guide/install.md").read_text().partition("## Uninstalling")[2]
         for command in re.findall(r"^\| `(.*?)` \|", table, re.M):

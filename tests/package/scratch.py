@@ -22,7 +22,7 @@ echo ready; exec cat
 # Whatever this machine has of clog goes, and so do its ready-made answers to dpkg's questions.
 RESET = """
 dpkg --purge clog 2> /dev/null
-rm -rf /etc/clog /var/lib/clog /usr/local/bin/clog* /usr/local/share/doc/clog /etc/dpkg/dpkg.cfg.d/*
+rm -rf /etc/clog /var/{lib,spool}/clog /usr/local/bin/clog* /usr/local/share/doc/clog /etc/dpkg/dpkg.cfg.d/*
 rm -f /var/lib/man-db/auto-update
 echo 'APT::Install-Recommends "false"; Dpkg::Use-Pty "false"; #clear DPkg::Options;' > /etc/apt/apt.conf.d/zz-test
 printf '#!/bin/sh\\nMACHINES=/run exec /usr/bin/python3 /tmp/systemctl.py "$@"\\n' > /usr/local/sbin/systemctl

@@ -159,6 +159,7 @@ class Installed(unittest.TestCase):
     def test_its_service_is_upgraded_and_keeps_its_configuration_and_open_files(self):
         self.machine.shell(f"{self.install}\necho 'name: kept' >> /etc/clog/clogd.yaml\n{self.install}")
         self.machine.start_service("/usr/local/lib/systemd/system/clogd.service")
+        self.machine.shell("test -d /mnt/clog/log/spool; test -x /usr/local/libexec/clog/clog-users")
         self.machine.shell(f"""exec 3>> /mnt/clog/append; echo before >&3
             {recipe("docs/operate/upgrading.md", "One member at a time", "tar ")}
             echo after >&3""")
