@@ -1,6 +1,6 @@
 /* access: who asks, and what that user may. By the mount's mode, the files need:
  *
- *   w         append, lines, buffered, due/, once/
+ *   w         append, lines, buffered, due/, once/, spool/ (which makes its own checks)
  *   r         records, stream, follow, next, cluster/, status/; a reader's take, pending, follow, offset and skip, and
  *             creating or removing a reader
  *   r and w   a conditional append in records/

@@ -87,22 +87,6 @@ static int ask_leader(struct fs *fs, fuse_req_t req, const char *name)
 	return 0;
 }
 
-void presence_lookup(struct fs *fs, fuse_req_t req, const char *name)
-{
-	struct service_log log;
-	/* A known log is found by any caller, even without rights: after a refusal the kernel would drop the name for
-	 * all users, and break their working directories. */
-	if (service_log_find(fs->service, name, &log) == 0) {
-		tree_log_entry(req, log.id);
-		return;
-	}
-	const struct auth_principal caller = access_caller(req);
-	const bool entitled = access_any(fs, caller, name);
-	const int rc = entitled ? ask_leader(fs, req, name) : access_ask(fs, caller, node_id(NODE_ROOT, 0), false);
-	if (rc != 0 || !entitled)
-		reply_error(req, rc != 0 ? rc : -ENOENT);
-}
-
 /* ---- Unknown ids ---- */
 
 static void readers_found(struct service_command *question, void *arg)
@@ -162,6 +146,30 @@ static int park(struct fs *fs, fuse_req_t req, uint64_t node, int absence, bool 
 	wait_set_deadline(&stranger->wait, timers_next_tick_ms(&fs->timers));
 	wait_park(&stranger->wait, req);
 	return 0;
+}
+
+/* ---- Requests ---- */
+
+void presence_lookup(struct fs *fs, fuse_req_t req, const char *name)
+{
+	struct service_log log;
+	/* A known log is found by any caller, even without rights: after a refusal the kernel would drop the name for
+	 * all users, and break their working directories. */
+	if (service_log_find(fs->service, name, &log) == 0) {
+		tree_log_entry(req, log.id);
+		return;
+	}
+	if (presence_is_blank(fs)) { /* it cannot say that there is no such log */
+		const int rc = park(fs, req, node_id(NODE_ROOT, 0), -ENOENT, false);
+		if (rc != 0)
+			reply_error(req, rc);
+		return;
+	}
+	const struct auth_principal caller = access_caller(req);
+	const bool entitled = access_any(fs, caller, name);
+	const int rc = entitled ? ask_leader(fs, req, name) : access_ask(fs, caller, node_id(NODE_ROOT, 0), false);
+	if (rc != 0 || !entitled)
+		reply_error(req, rc != 0 ? rc : -ENOENT);
 }
 
 bool presence_is_blank(const struct fs *fs)

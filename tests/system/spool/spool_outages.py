@@ -5,6 +5,7 @@ import json
 import os
 import re
 import socket
+import subprocess
 import time
 import urllib.error
 import urllib.request
@@ -178,8 +179,10 @@ class OutagesOverTheNetwork(ClientTest, Outages):
         self.rotate(3)
         self.assertEqual({"app", "unused"} & set(os.listdir(self.mount)), {"app"})
         self.assertIn("spool", os.listdir(self.mount + "/status"))
-        waiter = self.spawn(["cat", self.mount + "/log/next"], stdout=-1, stderr=-1)
-        self.assertEqual((waiter.communicate()[0], waiter.returncode), (b"", 1))
+        unknown = [self.spawn(["cat", f"{self.mount}/{log}/next"], stdout=subprocess.PIPE, stderr=subprocess.PIPE)
+                   for log in ("log", "app", "unused")]
+        for cat in unknown:
+            self.assertRegex(b"".join(cat.communicate()), b"^cat: .*No route to host")
         self.end_outage()
         self.await_stream(b"0\n1\n2\n3\n4\n5\n", "app")
         self.assertEqual(read(self.mount + "/unused/next"), b"0\n")
