@@ -22,7 +22,7 @@ NGINX_ADDRESS, NGINX_CLIENTS = "127.0.0.1:7480", 16
 NGINX_CONFIG = """daemon off; user root; pid nginx.pid; events {{}}
 http {{
   client_body_temp_path tmp; proxy_temp_path tmp; fastcgi_temp_path tmp; uwsgi_temp_path tmp; scgi_temp_path tmp;
-  access_log {path} combined buffer=64k flush=1s;
+  access_log {path} combined {buffer};
   server {{ listen {address}; return 200 ok; }}
 }}"""
 
@@ -49,10 +49,10 @@ def by_python(_site: Site, path: str, count: int) -> float:
     return time.monotonic() - begin
 
 
-def by_nginx(site: Site, path: str, count: int) -> float:
+def by_nginx(site: Site, path: str, count: int, buffer: str = "buffer=64k flush=1s") -> float:
     """One worker answers ab. The time is ab's, so it ends before nginx writes its last buffer."""
     with open(site.folder + "/nginx.conf", "w", encoding="ascii") as config:
-        config.write(NGINX_CONFIG.format(path=path, address=NGINX_ADDRESS))
+        config.write(NGINX_CONFIG.format(path=path, buffer=buffer, address=NGINX_ADDRESS))
     with subprocess.Popen(["nginx", "-p", site.folder, "-c", "nginx.conf", "-e", "stderr"]) as nginx:
         try:
             until(lambda: os.path.exists(site.folder + "/nginx.pid"), what="nginx listens")
@@ -62,9 +62,9 @@ def by_nginx(site: Site, path: str, count: int) -> float:
     return count / float(re.findall(r"Requests per second: +([\d.]+)", said)[0])
 
 
-def lines_s(logger: Logger, name: str, site: Site) -> float:
+def lines_s(logger: Logger, name: str, site: Site, a_second: int = LINES_A_SECOND) -> float:
     """One turn. It fails unless every line has arrived, in the log as a record of its own."""
-    count = int(site.seconds * (SYNCED_A_SECOND if name == "lines" else LINES_A_SECOND))
+    count = int(site.seconds * (SYNCED_A_SECOND if name == "lines" else a_second))
     local, before = site.folder + "/local.log", next_offset(site.members[0])
     seconds = logger(site, local if name == LOCAL else site.path(name), count)
     if name == LOCAL:

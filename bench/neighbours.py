@@ -29,10 +29,10 @@ def start(site: Site) -> None:
         next_offset(member)
 
 
-def writer_s(site: Site, load: Callable[[], Any]) -> tuple[float, Any]:
+def writer_s(site: Site, load: Callable[[], Any], member: int = 1) -> tuple[float, Any]:
     """The writer's rate for exactly as long as the load runs, and the load's result."""
     count, record = 0, b"x" * RECORD_SIZE
-    with open(site.members[1].path("other", "append"), "ab", buffering=0) as file:
+    with open(site.members[member].path("other", "append"), "ab", buffering=0) as file:
         with concurrent.futures.ThreadPoolExecutor() as pool:
             begin, running = time.monotonic(), pool.submit(load)
             while not running.done():

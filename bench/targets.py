@@ -30,6 +30,7 @@ import network
 import peers
 import queues
 import seen
+import spools
 import waiting
 from appends import RECORD_SIZE, Load, make_lines
 from members import cpu_s, next_offset, program, read, say, shell
@@ -39,6 +40,8 @@ from sites import Row, Site
 GOALS = {
     "beside-grep": "≥ 0.6", "beside-cat": "≥ 0.4",
     "buffered-write": "≥ 20", "buffered-nginx": "≥ 0.9",
+    "spool-write-file": "≥ 0.8", "spool-python-file": "≥ 0.9", "spool-nginx": "≥ 0.9",
+    "spool-committed": "≥ 6", "spool-beside": "≥ 0.5",
     "net20-far": "≤ 1.2",
     "read-awk": "≥ 2",
     "ext4-mount-1": "≥ 2.5", "ext4-mount-64": "≥ 4",
@@ -378,6 +381,7 @@ def rows() -> Iterator[Row]:
               bind(by_librdkafka, PARTITIONS), bind(by_librdkafka, 1))
     yield from ids.rows()
     yield from loggers.rows()
+    yield from spools.rows()
     yield from locks.rows()
     yield from key_files.rows()
     yield from queues.rows()
