@@ -449,7 +449,11 @@ static int punch(const struct directory *dir, const char *path, uint64_t begin, 
 	if (begin >= end)
 		return 0;
 	const int fd = open_file(dir, path, O_WRONLY);
-	return fd < 0 ? fd : closing(fd, outcome(fallocate(fd, PUNCH, (off_t)begin, (off_t)(end - begin))));
+	if (fd < 0)
+		return fd;
+	/* A punch holds up the file's writers, so the cached pages go before it. */
+	posix_fadvise(fd, (off_t)begin, (off_t)(end - begin), POSIX_FADV_DONTNEED);
+	return closing(fd, outcome(fallocate(fd, PUNCH, (off_t)begin, (off_t)(end - begin))));
 }
 
 int directory_free(const struct directory *dir, const struct directory_queue *queue, uint64_t begin, uint64_t end,

@@ -147,6 +147,7 @@ struct spool {
 	struct service_patience patience;
 	size_t sending_size; /* bytes of the batches that are being made or appended */
 	uint32_t sending_count;
+	uint64_t commit; /* the cluster's, when the last batch was acknowledged */
 	struct observe_limit failures;
 
 	enum spool_phase phase;

@@ -8,6 +8,9 @@
 /* Between two batches of a log that are not full, with the default window of ids. 5,000 busy logs then keep 3,000,000
  * ids in the table, which holds SERVICE_IDS_MAX. */
 #define BATCH_MS 500U
+/* While others append, a log with a backlog rests for so many times as long as its last batch took, up to a limit. */
+#define REST_FACTOR 3U
+#define REST_MAX_MS 60U
 #define RETRY_MS 100U        /* after the first failure of a try, and between two checks for a leader */
 #define RETRY_MAX_MS 2000U   /* after many */
 #define RETIRE_MS 2000U      /* for which a closed queue waits for the next open */
@@ -26,6 +29,7 @@ struct sending {
 	struct turn_task task;
 	struct service_append append;
 	size_t size; /* that it counts in spool->sending_size */
+	uint64_t begin_ms;
 	bool is_answered;
 };
 
@@ -168,6 +172,20 @@ static const char *risk_of(const struct spool_log *log)
 	                                                                                : NULL;
 }
 
+/* Large batches without a pause would take the disks from the writers that wait for each sync. Losing lines is worse,
+ * so a spool that is a quarter full does not rest. */
+static uint64_t rest_ms(struct spool_log *log, const struct sending *sending)
+{
+	struct spool *const spool = log->spool;
+	struct service_state state;
+	service_state(spool->service, &state);
+	const bool has_company = state.commit > spool->commit + 1;
+	spool->commit = state.commit;
+	if (!has_company || spool->usage > quota_limit(spool) / 4 || spool->phase != SPOOL_RUNNING)
+		return 0;
+	return MIN(REST_FACTOR * (now_of(log) - sending->begin_ms), REST_MAX_MS);
+}
+
 /* Acts on the answer to the append. No round is running. */
 static void conclude(struct spool_log *log)
 {
@@ -187,7 +205,7 @@ static void conclude(struct spool_log *log)
 		set_denied(log, status != 0);
 	sender->refusal = status;
 	sender->backoff_ms = status == 0 ? 0 : MIN(MAX(2 * sender->backoff_ms, RETRY_MS), RETRY_MAX_MS);
-	sender->retry_ms = now_of(log) + sender->backoff_ms;
+	sender->retry_ms = now_of(log) + (status == 0 ? rest_ms(log, sending) : sender->backoff_ms);
 	sender->append = NULL;
 	destroy(sending);
 }
@@ -352,6 +370,7 @@ static void start_round(struct spool_log *log, const struct service_state *state
 	struct round *const round = &sending->round;
 	sending->job = (struct lane_job){.work = round_work, .done = round_done};
 	sending->log = log;
+	sending->begin_ms = now_of(log);
 	spool->sending_count++;
 	*round = (struct round){.dir = &spool->dir,
 	                        .folder = log->folder,
