@@ -113,30 +113,31 @@ int progress_save(const struct directory *dir, const char *folder, const struct 
 	return rc;
 }
 
-/* Reads one of the files, or leaves the buffer empty. A crash may have left it unsynced, and the next save overwrites
+/* Reads one of the files; -EBADMSG if it is missing or unreadable. A crash may have left it unsynced, and the next save overwrites
  * the other one. */
 static int read_state(const struct directory *dir, const char *folder, unsigned slot, struct buffer *bytes)
 {
 	struct stat attr;
 	const int fd = open_state(dir, folder, slot, O_RDONLY);
 	if (fd < 0)
-		return errno == ENOENT ? 0 : -errno;
+		return errno == ENOENT ? -EBADMSG : -errno;
 	const size_t size = fstat(fd, &attr) == 0 ? MIN((size_t)attr.st_size, PROGRESS_SIZE_MAX) : 0;
 	const int rc = buffer_reserve(bytes, size);
 	const ssize_t count = rc == 0 && fdatasync(fd) == 0 ? pread(fd, bytes->data, size, 0) : 0;
 	bytes->size = count > 0 ? (size_t)count : 0;
 	close(fd);
-	return rc;
+	return rc == 0 && bytes->size != size ? -EBADMSG : rc;
 }
 
-/* Takes the state in these bytes if it is newer than the one at hand. A file that was never written has only zeros. */
+/* Takes the state in these bytes if it is newer than the one at hand. A file that was never saved has only zeros,
+ * or after a power cut nothing. */
 static int take_newer(const struct buffer *bytes, struct progress *progress, struct buffer *pieces, struct buffer *rows)
 {
 	static const struct head unwritten;
 	struct buffer older[2] = {{0}, {0}};
 	struct head head;
 	if (bytes->size < sizeof head)
-		return -EBADMSG;
+		return bytes->size == 0 ? 0 : -EBADMSG;
 	memcpy(&head, bytes->data, sizeof head);
 	if (memcmp(&head, &unwritten, sizeof head) == 0)
 		return 0;
