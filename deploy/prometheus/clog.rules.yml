@@ -74,7 +74,7 @@ groups:
           summary: "Lines have waited {{ $value | humanizeDuration }} in the memory of {{ $labels.instance }}"
           description: >-
             Programs have written them to `buffered`, and the cluster cannot store them: it has no majority, or a disk
-            or a log is full. Do not stop this member, because that would lose them. `clog status` shows how many wait.
+            or a log is full. Do not stop this process, because that would lose them. `clog status` shows how many wait.
           manual: docs/reference/mount.md#buffered
 
       - alert: ClogBufferedLinesLost
@@ -84,6 +84,41 @@ groups:
           summary: "{{ $labels.instance }} may have lost lines that were written to `buffered`"
           description: The event `buffered_lost` names the log and the cause.
           manual: docs/reference/mount.md#buffered
+
+      - alert: ClogSpoolLinesWait
+        expr: clog_spool_age_seconds > 60
+        for: 30s # after a start, old lines take a moment to be sent
+        labels: {severity: warning}
+        annotations:
+          summary: "Lines have waited {{ $value | humanizeDuration }} in the spool of {{ $labels.instance }}"
+          description: >-
+            Programs have written them to `spool/`. The cluster is unreachable, cannot store them, or is slower than the
+            programs. A full spool drops its oldest lines. `status/spool` in the mount shows how much waits.
+          manual: docs/reference/mount.md#spool
+
+      - alert: ClogSpoolLinesHeld
+        expr: clog_spool_held_bytes > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "The spool of {{ $labels.instance }} holds {{ $value | humanize1024 }}B that it may not send"
+          description: >-
+            The lines are for a log that was removed, or their writer has lost the right `produce`. The event
+            `spool_held` gives the cause.
+          manual: docs/reference/mount.md#spool
+
+      # A spool can overflow while its process is stopped. The counter is then above 0 from its first sample on.
+      - alert: ClogSpoolLinesLost
+        expr: >-
+          increase(clog_spool_lost_total[10m]) > 0
+          or (clog_spool_lost_total > 0 unless clog_spool_lost_total offset 10m > 0)
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has dropped lines that were written to `spool/`"
+          description: >-
+            Its spool, or the spool's disk, was full. The event `spool_lost`, and a record with the header `clog.lost` in
+            the log, say how much is missing.
+          manual: docs/reference/mount.md#spool
 
       - alert: ClogAppendsSlow
         expr: >-

@@ -118,6 +118,47 @@ tests:
           - {labels: 'ALERTS{alertname="ClogBufferedLinesLost", alertstate="firing", cluster="c", instance="n1", severity="warning"}', value: 1}
       - {expr: ALERTS, eval_time: 12m, exp_samples: []}
 
+  - name: lines wait in the spool of a clog mount, and then are lost
+    interval: 10s
+    input_series:
+      - {series: 'clog_spool_age_seconds{job="clog-mount", instance="web1"}', values: 0+10x12 0x90}
+      - {series: 'clog_spool_lost_total{job="clog-mount", instance="web1"}', values: 0x12 7x90}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 90s, exp_samples: []}
+      - expr: ALERTS
+        eval_time: 100s
+        exp_samples:
+          - {labels: 'ALERTS{alertname="ClogSpoolLinesWait", alertstate="firing", job="clog-mount", instance="web1", severity="warning"}', value: 1}
+      - expr: ALERTS
+        eval_time: 130s
+        exp_samples:
+          - {labels: 'ALERTS{alertname="ClogSpoolLinesLost", alertstate="firing", job="clog-mount", instance="web1", severity="warning"}', value: 1}
+      - {expr: ALERTS, eval_time: 13m, exp_samples: []}
+
+  - name: a spool has overflowed during a long stop, and its old lines are sent after the start
+    interval: 10s
+    input_series:
+      - {series: 'clog_spool_age_seconds{cluster="c", instance="n1"}', values: 3600 1800 0x90}
+      - {series: 'clog_spool_lost_total{cluster="c", instance="n1"}', values: 7x90}
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 10s
+        exp_samples:
+          - {labels: 'ALERTS{alertname="ClogSpoolLinesLost", alertstate="firing", cluster="c", instance="n1", severity="warning"}', value: 1}
+      - {expr: ALERTS, eval_time: 11m, exp_samples: []}
+
+  - name: a spool holds lines until a right is granted again
+    interval: 10s
+    input_series:
+      - {series: 'clog_spool_held_bytes{cluster="c", instance="n1"}', values: 0 500x9 0}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 1m, exp_samples: []}
+      - expr: ALERTS
+        eval_time: 70s
+        exp_samples:
+          - {labels: 'ALERTS{alertname="ClogSpoolLinesHeld", alertstate="firing", cluster="c", instance="n1", severity="warning"}', value: 1}
+      - {expr: ALERTS, eval_time: 110s, exp_samples: []}
+
   - name: one append in ten takes half a second
     interval: 10s
     input_series:

@@ -21,6 +21,12 @@ scrape_configs:
         labels:
           cluster: main # tells clusters apart
 
+  - job_name: clog-mount # not 'clog', because these are no members
+    static_configs:
+      - targets: [] # each `clog mount --metrics HOST:PORT`, such as [web1.example:9464]
+        labels:
+          cluster: main
+
 # alerting:
 #   alertmanagers:
 #     - static_configs:
