@@ -74,12 +74,31 @@ class File:
             self.synced = max(self.synced, self.data.rfind(b"\n", 0, self.accepted) + 1)
 
 
-class Checker:
+class Findings:
+    """What a checker of loggers has seen and found."""
+
+    def __init__(self):
+        self.complaints = collections.defaultdict(list)
+        self.counts = collections.Counter()
+
+    def conclude(self, least):
+        """Gives the count of broken promises. A run must reach the counts in `least`."""
+        if scarce := [name for name, count in least.items() if self.counts[name] < count]:
+            self.complaints["idle"].append(f"the run has too few of: {', '.join(scarce)}")
+        return sum(map(len, self.complaints.values()))
+
+    def report(self, subject):
+        print(f"checked for {subject}:", ", ".join(f"{name} {count}" for name, count in sorted(self.counts.items())))
+        for kind, sentences in sorted(self.complaints.items()):
+            print(f"{kind}, {len(sentences)} times:", *sentences[:SHOWN_MAX], sep="\n  ")
+        print(f"{sum(map(len, self.complaints.values()))} promises broken to {subject}", flush=True)
+
+
+class Checker(Findings):
     """One run."""
 
     def __init__(self, calls, mounts):
-        self.complaints = collections.defaultdict(list)
-        self.counts = collections.Counter()
+        super().__init__()
         self.files, self.mounts = {}, mounts
         for name, kind, start, end, result, text in calls:
             self.counts[kind if result == "ok" else f"{kind} {result}"] += 1
@@ -167,21 +186,14 @@ class Checker:
         for file in self.files.values():
             self.check_file(file)
         self.check_reports()
-        if scarce := [name for name, least in LEAST.items() if self.counts[name] < least]:
-            self.complaints["idle"].append(f"the run has too few of: {', '.join(scarce)}")
-        return sum(map(len, self.complaints.values()))
-
-    def report(self):
-        """Prints what it has seen and found."""
-        print("checked for loggers:", ", ".join(f"{name} {count}" for name, count in sorted(self.counts.items())))
-        for kind, sentences in sorted(self.complaints.items()):
-            print(f"{kind}, {len(sentences)} times:", *sentences[:SHOWN_MAX], sep="\n  ")
+        return self.conclude(LEAST)
 
 
 def rows(pattern):
+    """A client that was killed may have left half a row."""
     for path in sorted(glob.glob(pattern)):
         with open(path, encoding="ascii") as file:
-            yield from map(json.loads, file)
+            yield from (json.loads(line) for line in file if line.endswith("\n"))
 
 
 def judge(folder):
@@ -189,8 +201,7 @@ def judge(folder):
     checker = Checker(rows(f"{folder}/*.history"), list(rows(f"{folder}/mounts")))
     store = stores.Store("log", f"{folder}/log")
     broken = checker.check(store.bytes[position:position + size] for _, _, size, position in store.each())
-    checker.report()
-    print(f"{broken} promises broken to loggers", flush=True)
+    checker.report("loggers")
     return broken
 
 

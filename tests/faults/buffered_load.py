@@ -3,7 +3,6 @@ faults that matter most to lines that wait in a mount."""
 
 import collections
 import json
-import math
 import os
 import signal
 import subprocess
@@ -86,8 +85,7 @@ class Load:
     def judge(self):
         """The count of broken promises. The members have stopped."""
         for machine in self.harness.machines:
-            starts = [start for start, _ in machine.lives[1:]] + [math.inf]
-            self.mounts += [(machine.name, "down", end, start) for (_, end), start in zip(machine.lives, starts)]
+            self.mounts += [(machine.name, "down", *times) for times in machine.downs()]
         with open(f"{self.folder}/mounts", "w", encoding="ascii") as file:
             file.writelines(json.dumps(row) + "\n" for row in self.mounts)
         stores.dump(f"{self.harness.options.build}/tests/faults/dump_log",
@@ -108,7 +106,7 @@ def isolate(harness):
 
 def reconnect(harness, after_s=0):
     harness.wait(after_s)
-    for machine in harness.members():
+    for machine in harness.members() + harness.outposts:
         machine.cut_from([])
 
 
@@ -130,7 +128,7 @@ def reload(server, meanwhile=lambda: None):
 
 def reload_all(harness):
     """Each member and clog mount start their programs again, and keep their mounts."""
-    for server in harness.buffered.servers():
+    for server in harness.buffered.servers() + harness.outposts:
         reload(server)
 
 

@@ -7,6 +7,8 @@
  *
  *   OUT.records  of each record, as 64-bit numbers: offset, entry, term, size
  *   OUT.bytes    the records' bytes, joined
+ *   OUT.headers  a line of text for each record: the producer's time in ns or 0, then each header's name and value in
+ *                hexadecimal, as NAME=VALUE
  *   OUT.entries  of each entry, as 64-bit numbers: entry, term, type, checksum of its header
  *   OUT.about    "first_offset next_offset first_entry last_entry commit damaged" as text; commit is the highest entry
  *                that a frame says was committed, damaged the count of damaged stretches
@@ -15,6 +17,7 @@
 #include "base/error/error.h"
 #include "cluster/cluster.h"
 #include "log/log.h"
+#include "log/views.h"
 #include "service/service.h"
 
 #include <endian.h>
@@ -84,11 +87,34 @@ static struct service_log find_log(const char *name)
 	return found;
 }
 
+static void put_hex(FILE *file, char before, struct service_bytes bytes)
+{
+	fputc(before, file);
+	for (uint32_t i = 0; i < bytes.size; i++)
+		fprintf(file, "%02x", ((const unsigned char *)bytes.data)[i]);
+}
+
+static void put_headers(FILE *file, struct log_bytes encoded)
+{
+	struct service_attributes attributes;
+	const int status = service_attributes_decode(&attributes, (struct service_bytes){encoded.data, encoded.size});
+	if (status < 0)
+		die("a record's attributes cannot be decoded", status);
+	fprintf(file, "%" PRIu64, attributes.time_ns);
+	for (uint32_t i = 0; i < attributes.header_count; i++) {
+		put_hex(file, ' ', attributes.headers[i].name);
+		put_hex(file, '=', attributes.headers[i].value);
+	}
+	fputc('\n', file);
+}
+
 static void dump_records(const char *out, const struct service_log *log)
 {
 	FILE *const rows = create(out, "records");
 	FILE *const bytes = create(out, "bytes");
-	struct log_read read = {.kind = LOG_READ_RANGE, .viewed = true, .log = log->id, .size = LOG_READ_SIZE_MAX};
+	FILE *const headers = create(out, "headers");
+	struct log_read read = {
+		.kind = LOG_READ_RANGE, .viewed = true, .attributes = true, .log = log->id, .size = LOG_READ_SIZE_MAX};
 	for (read.offset = log->first_offset; read.offset < log->next_offset;) {
 		const int status = fetch(&read);
 		if (status < 0)
@@ -98,12 +124,14 @@ static void dump_records(const char *out, const struct service_log *log)
 		for (uint32_t position = 0; log_read_next(&read, &position, &record, &data);) {
 			put(rows, record.offset, record.entry, record.term, record.size);
 			fwrite(data, record.size, 1, bytes);
+			put_headers(headers, log_read_attributes(data));
 			read.offset = record.offset + 1;
 		}
 	}
 	log_read_finish(&read);
 	finish(rows, "records");
 	finish(bytes, "bytes");
+	finish(headers, "headers");
 }
 
 /* Returns the highest commit index in the frames. */

@@ -5,6 +5,7 @@ takes down its mounts, loops and networks.
 """
 
 import argparse
+import glob
 import os
 import random
 import shutil
@@ -34,6 +35,8 @@ class Harness:
         self.programs = (f"{options.build}/cmd/clogd", f"{options.build}/cmd/clog", f"{self.folder}/ca")
         self.machines, self.clients, self.elsewhere = [], [], None
         self.member_options = []  # more for clogd
+        self.spools = False  # whether members have one
+        self.outposts = []  # machines without a member
         self.results = []  # the names in its folder that --keep copies
         self.begun = time.monotonic()
         run("mount", "--make-rprivate", "/")
@@ -62,6 +65,8 @@ class Harness:
         """A machine more, whose member joins."""
         machine = Machine(len(self.machines) + 1, self.folder, self.programs, DISK_SIZE, self.options.kafka)
         machine.options = self.member_options
+        if self.spools:
+            machine.add_spool()
         seeds = self.members()
         self.machines.append(machine)
         machine.start(seeds)
@@ -117,7 +122,7 @@ class Harness:
 
     def tell_all(self):
         """What the members said last."""
-        for machine in [*self.machines, *([self.elsewhere] if self.elsewhere else [])]:
+        for machine in [*self.machines, *self.outposts, *([self.elsewhere] if self.elsewhere else [])]:
             path = f"{machine.folder}/said"
             if os.path.exists(path):
                 print(f"---- {machine.name} said:")
@@ -126,11 +131,11 @@ class Harness:
 
     def keep(self):
         """Copies what there is for who wants to look."""
-        for machine in self.machines:
+        for machine in self.machines + self.outposts:
             target = f"{self.options.keep}/{machine.name}"
             os.makedirs(target, exist_ok=True)
             shutil.copy(f"{machine.folder}/said", target)
-            subprocess.run(["cp", "-a", machine.data, target], check=False)
+            subprocess.run(["cp", "-a", *glob.glob(f"{machine.disk}/*/"), target], check=False)
         for name in self.results:
             subprocess.run(["cp", "-a", f"{self.folder}/{name}", self.options.keep], check=False)
 

@@ -5,11 +5,10 @@ import fcntl
 import mmap
 import os
 import struct
-import subprocess
 from typing import Any
 
 import operators
-from machine import Machine, run, until
+from machine import Machine, run, unmount, until
 
 FIBMAP = 1  # ioctl: the block of the disk that has a block of a file
 PAGE_SIZE = 4096
@@ -48,7 +47,7 @@ def spoil(machine: Machine, path: str, position: int) -> None:
     with open(path, "rb") as spoiled:
         os.fsync(spoiled.fileno())
         block = struct.unpack("i", fcntl.ioctl(spoiled, FIBMAP, struct.pack("i", position // PAGE_SIZE)))[0]
-    run("umount", machine.disk)
+    unmount(machine.disk)
     if not os.path.exists(outer):
         run("truncate", "-s", str(4 * os.path.getsize(image)), outer)
         run("mkfs.btrfs", "-q", outer)
@@ -59,8 +58,7 @@ def spoil(machine: Machine, path: str, position: int) -> None:
     needle = os.urandom(PAGE_SIZE)
     with open(image, "r+b") as file:
         os.pwrite(file.fileno(), needle, block * PAGE_SIZE)
-    until(lambda: subprocess.run(["umount", below], capture_output=True, check=False).returncode == 0, 60,
-          "the loop device has let go of the image")
+    unmount(below)  # the loop device lets go of the image a moment later
     with open(outer, "r+b") as file, mmap.mmap(file.fileno(), 0) as medium:
         medium[medium.find(needle)] ^= 1
     run("mount", "-o", "loop", outer, below)
@@ -90,6 +88,7 @@ def bad_sector(harness: Any) -> None:
     harness.say(f"{machine.name} cannot read {os.path.basename(path)} at {position}")
     with open(path, "rb") as file:
         zeros = not any(os.pread(file.fileno(), PAGE_SIZE, position))
+    machine.vacate()
     spoil(machine, path, position)
     if is_readable(path, position):
         raise AssertionError(f"{path} can still be read at {position}")

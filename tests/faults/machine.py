@@ -5,6 +5,7 @@ with it. The harness's process never touches a mount of a log: it asks by childr
 """
 
 import fcntl
+import math
 import os
 import signal
 import struct
@@ -28,6 +29,12 @@ def run(*command, feed=None):
     if result.returncode != 0:
         raise AssertionError(f"{' '.join(command)}: {result.stderr.strip()}")
     return result.stdout
+
+
+def unmount(place):
+    """Waits until nothing uses the filesystem any longer."""
+    until(lambda: subprocess.run(["umount", place], capture_output=True, check=False).returncode == 0, 60,
+          f"{place} is unmounted")
 
 
 def ask(*command):
@@ -83,6 +90,9 @@ class Machine:
         self.options = []     # more for clogd
         self.seeds = ()       # machines to join at; kept for later starts, as a configuration file would
         self.clock = None     # a file that says how far its clock is off
+        self.spool = None     # its folder, if the mount has one
+        self.writers = []     # processes that write to the spool, and so use the disk
+        self.cuts = []        # of the power: [start, end], ns
         self.process = None
         self.life = None      # since when the process shows its log, ns
         self.lives = []       # (start, end)
@@ -101,6 +111,20 @@ class Machine:
     def attach(self):
         """The disk is there."""
         run("mount", "-o", "loop", f"{self.folder}/image", self.disk)
+
+    def add_spool(self):
+        """From the next start on. Spooled records name their host, so the machine also gets a host name."""
+        self.spool = f"{self.disk}/spool"
+        run("touch", f"/run/uts.{self.name}")
+        run("unshare", f"--uts=/run/uts.{self.name}", "hostname", self.name)
+
+    def vacate(self):
+        """Ends the writers and removes a dead mount, since both keep the spool's files open. The process has ended."""
+        for writer in self.writers:
+            writer.terminate()
+            writer.wait(60)
+        if self.spool:
+            subprocess.run(["umount", "--lazy", "--no-canonicalize", self.mount], capture_output=True, check=False)
 
     def join_network(self):
         """A namespace, and a cable from it to the bridge."""
@@ -135,7 +159,7 @@ class Machine:
         self.seeds = seeds or self.seeds
         clock = ["env", f"LD_PRELOAD={FAKETIME}", f"FAKETIME_TIMESTAMP_FILE={self.clock}", "FAKETIME_CACHE_DURATION=1",
                  "FAKETIME_DONT_FAKE_MONOTONIC=1"] if self.clock else []
-        command = ["nsenter", f"--net=/run/netns/{self.name}", *clock, self.clogd, "--data", self.data, "--mount",
+        command = [*clock, self.clogd, "--data", self.data, "--mount",
                    self.mount, "--name", self.name, "--peer", f"{self.address}:{self.port}", "--tls",
                    f"{self.folder}/tls", "--grpc", f"{self.address}:{GRPC_PORT}", "--http",
                    f"{self.address}:{HTTP_PORT}", *self.options]
@@ -143,6 +167,13 @@ class Machine:
             command += ["--kafka", f"{self.address}:{KAFKA_PORT}"]
         if self.seeds:
             command += ["--join", ",".join(f"{seed.address}:{seed.port}" for seed in self.seeds)]
+        self.spawn(command)
+
+    def spawn(self, command):
+        """Starts the program that serves the mount."""
+        if self.spool:
+            command = [f"--uts=/run/uts.{self.name}", *command, "--spool", self.spool]
+        command = ["nsenter", f"--net=/run/netns/{self.name}", *command]
         with open(f"{self.folder}/said", "ab") as said:
             self.process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=said, stderr=said)
 
@@ -163,6 +194,11 @@ class Machine:
         if self.life:
             self.lives.append((self.life, time.monotonic_ns()))
         self.life = None
+
+    def downs(self):
+        """(start, end) of the times between its lives, and after the last one."""
+        starts = [start for start, _ in self.lives[1:]] + [math.inf]
+        return [(end, start) for (_, end), start in zip(self.lives, starts)]
 
     def kill(self):
         """As a crash does. It may have exited already, as after a power cut, but must not have crashed by itself."""
@@ -195,16 +231,21 @@ class Machine:
     def lose_power(self):
         """What was not synced is gone. Kill it afterwards, then restore."""
         self.end_life()
+        self.cuts.append([time.monotonic_ns(), math.inf])
         handle = os.open(self.disk, os.O_RDONLY)
         try:
             fcntl.ioctl(handle, SHUTDOWN, NO_LOG_FLUSH)
         finally:
             os.close(handle)
+        for writer in self.writers:
+            writer.kill()
 
     def restore_power(self):
         """The disk as the power cut left it."""
-        run("umount", self.disk)
+        self.vacate()
+        unmount(self.disk)
         self.attach()
+        self.cuts[-1][1] = time.monotonic_ns()
 
     def start_clone(self, place):
         """Starts a second clogd on the copy of the data folder, "cloned", on another machine or this one."""
@@ -252,3 +293,18 @@ class Machine:
         """The name of the leader that this member knows, or None."""
         said = ask("readlink", f"{self.mount}/leader")
         return os.path.basename(said) if said else None
+
+
+class Outpost(Machine):
+    """A machine that runs `clog mount` with a spool in place of clogd. Its seeds are its servers."""
+
+    def launch(self, seeds=()):
+        self.seeds = seeds or self.seeds
+        self.spawn([self.clog, "mount", self.mount, "--tls", f"{os.path.dirname(self.folder)}/app", "--server",
+                    ",".join(f"{seed.address}:{GRPC_PORT}" for seed in self.seeds)])
+
+    def shows(self):
+        """True when the mount answers, which needs no server."""
+        if self.process.poll() is not None:
+            raise AssertionError(f"{self.name}: clog mount ended by itself with status {self.process.returncode}")
+        return self.ask("status/spool") is not None

@@ -7,6 +7,7 @@ test('kafka_check', python, args: ['-B', files('test_kafka_check.py')], suite: '
 test('delivery_check', python, args: ['-B', files('test_delivery_check.py')], suite: 'faults')
 test('keys_check', python, args: ['-B', files('test_keys_check.py')], suite: 'faults')
 test('buffered_check', python, args: ['-B', files('test_buffered_check.py')], suite: 'faults')
+test('spool_check', python, args: ['-B', files('test_spool_check.py')], suite: 'faults')
 test('ids_check', python, args: ['-B', files('test_ids_check.py')], suite: 'faults')
 test('mixed_check', python, args: ['-B', files('test_mixed_check.py')], suite: 'faults')
 faults_run = ['-B', files('run.py'), meson.project_build_root(), '--trim']

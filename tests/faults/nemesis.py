@@ -117,13 +117,14 @@ def cut_power(harness):
 
 
 def cut_all_power(harness):
-    """That of all, at once."""
-    for machine in harness.members():
+    """That of all, at once. An outpost starts first, and so without a server."""
+    machines = harness.outposts + harness.members()
+    for machine in machines:
         machine.lose_power()
-    for machine in harness.members():
+    for machine in machines:
         machine.kill()
         machine.restore_power()
-    for machine in harness.members():
+    for machine in machines:
         machine.start()
 
 

@@ -7,9 +7,9 @@ everything right, waits until appends succeed at each member again, stops all, a
 logs to the checker. Prints what was done, and exits 1 when anything was not as it has to be. Every kind
 of consumer works on a third log (delivery_load.py), and every interface on the keys of a fourth (keys_load.py).
 Loggers write to `buffered` in a fifth (buffered_load.py), and writers retry blindly with ids in a sixth (ids_load.py).
-Programs with threads use every kind of file (threads_load.py). With --kafka, Kafka's producers and a consumer group
-work, too (kafka_load.py). With --compress, compression is on, and segments are so small that most records end up in
-compressed packs.
+Other loggers write to `spool/` in a seventh (spool_load.py), and programs with threads use every kind of file
+(threads_load.py). With --kafka, Kafka's producers and a consumer group work, too (kafka_load.py). With --compress,
+compression is on, and segments are so small that most records end up in compressed packs.
 """
 
 import os
@@ -28,6 +28,7 @@ import kafka_load
 import keys_load
 import nemesis
 import operations
+import spool_load
 import stores
 import threads_load
 from machine import GRPC_PORT, Elsewhere, ask, until
@@ -40,7 +41,7 @@ QUIET_KINDS = ("append", "lines", "at", "read", "tail", "probe", "probe")  # of 
 LIGHT_KINDS = ("append", "probe", "trim", "produce")  # all that --light starts of the kinds above
 WRITERS = ("append", "open", "lines", "session", "produce")
 HEAL_S = 120
-FAULTS = nemesis.FAULTS | buffered_load.FAULTS
+FAULTS = nemesis.FAULTS | buffered_load.FAULTS | spool_load.FAULTS
 
 
 class Harness(harness.Harness):
@@ -58,10 +59,11 @@ class Harness(harness.Harness):
         self.delivery = delivery_load.Load(self)
         self.keys = keys_load.Load(self)
         self.buffered = buffered_load.Load(self)
+        self.spools, self.spool = True, spool_load.Load(self)
         self.ids = ids_load.Load(self)
         self.threads = threads_load.Load(self)
         self.kafka = kafka_load.Load(self) if options.kafka else None
-        self.results = ["history", "stores", "lives", "quiet", "delivery", "keys", "buffered", "ids",
+        self.results = ["history", "stores", "lives", "quiet", "delivery", "keys", "buffered", "spool", "ids",
                         *(["kafka"] if self.kafka else [])]
 
     def chosen(self, kinds):
@@ -111,6 +113,7 @@ class Harness(harness.Harness):
             self.add_clients(self.machines[i % len(self.machines)], (kind,), "quiet")
         until(lambda: int(self.machines[0].ask("quiet/next") or 0), HEAL_S, "the quiet log has records")
         self.buffered.begin()
+        self.spool.begin()
         self.ids.begin()
         self.delivery.begin()
         self.keys.begin()
@@ -127,6 +130,7 @@ class Harness(harness.Harness):
     def after_fault(self):
         self.keys.follow_members()
         self.buffered.follow_members()
+        self.spool.after_fault()
         self.ids.follow_members()
         # Otherwise the next fault might free a client that is stuck.
         if self.kafka and self.dice.random() < 0.5:
@@ -164,7 +168,9 @@ class Harness(harness.Harness):
             if status != 0 and not (machine and machine.departed):
                 place = machine.name if machine else "the network"
                 raise AssertionError(f"client {number} ({kind} on {place}) ended with status {status}")
+        self.spool.stop()
         self.buffered.converge()
+        self.spool.converge()
         self.ids.converge()
         self.delivery.converge()
         if self.kafka:
@@ -180,10 +186,11 @@ class Harness(harness.Harness):
     def finish(self):
         """Stops the members, and lets the checker judge. Gives the count of broken promises."""
         self.elsewhere.stop()
-        for machine in self.members():
+        for machine in self.outposts + self.members():
             machine.stop()
         broken = sum(self.judge(log, folder) for log, folder in self.runs.items())
         broken += self.delivery.judge() + self.keys.judge() + self.buffered.judge() + self.ids.judge()
+        broken += self.spool.judge()
         broken += self.kafka.judge() if self.kafka else 0
         return broken + (not self.verify())
 

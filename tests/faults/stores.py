@@ -66,6 +66,13 @@ def dump(program, data, path, log="log"):
         raise AssertionError(result.stderr.strip() or f"{program} ended with status {result.returncode}")
 
 
+def headers(path):
+    """(the producer's time, {name: value}) for each record of a dumped log."""
+    with open(f"{path}.headers", encoding="ascii") as lines:
+        for time, *pairs in map(str.split, lines):
+            yield int(time), dict([bytes.fromhex(word).decode() for word in pair.split("=")] for pair in pairs)
+
+
 def check_one(store, complain):
     """What each log has to be by itself."""
     if store.damaged:

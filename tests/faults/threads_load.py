@@ -58,7 +58,7 @@ class Load:
 
     def abort(self):
         """After a failure. A member that waits for its own caller would outlive the test's namespaces."""
-        for server in filter(None, [*self.harness.machines, self.harness.elsewhere]):
+        for server in filter(None, [*self.harness.machines, *self.harness.outposts, self.harness.elsewhere]):
             if server.process:
                 print(f"---- {server.name} is in:\n{threads_run.stacks(server.process.pid)}", flush=True)
             threads_run.abort(server.mount)

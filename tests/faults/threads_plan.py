@@ -32,7 +32,7 @@ SETUP = """mkdir -p $0/readers/take $0/readers/pending $0/readers/follow $0/read
 
 # `content` is a pattern. `text` is written to it; {line} is a new line. `errors` need no fault.
 File = collections.namedtuple("File", "path content text errors", defaults=(None, ()))
-Folder = collections.namedtuple("Folder", "path content")
+Folder = collections.namedtuple("Folder", "path content errors", defaults=((),))
 Link = collections.namedtuple("Link", "path content errors", defaults=((),))
 # For settings of the whole cluster, which must stay as they are.
 REFUSED = {"text": "nonsense\n", "errors": (errno.EINVAL,)}
@@ -40,6 +40,7 @@ REFUSED = {"text": "nonsense\n", "errors": (errno.EINVAL,)}
 WAITING = (errno.EAGAIN, errno.EINTR)
 # A follow has a size, but no pages. In place of EAGAIN, fstat(2) of a take gives the size 0: then `ok` comes too early.
 MAP_ERRORS = {"READER_FOLLOW": (errno.EFAULT,), "TAKE_JOB": (errno.ENODATA,)}
+NO_SPOOL = (errno.ENOENT,)  # not every mount has one
 IDLE = "{log}/readers/idle"
 
 # By their names in fs/node.h and service/flags.h.
@@ -54,6 +55,8 @@ KINDS = {
     "APPEND": File("{log}/append", "", "{line}"),
     "LINES": File("{log}/lines", "", "{line}{line}"),
     "BUFFERED": File("{log}/buffered", "", "{line}{line}"),
+    "SPOOL": Folder("{log}/spool", r"(out\.log)?", NO_SPOOL),
+    "SPOOL_FILE": File("{log}/spool/out.log", "", "{line}{line}", NO_SPOOL),
     "RECORDS": Folder("{log}/records", r"0( \d+)*"),
     "RECORD": File("{log}/records/0", VALUE),
     "CLAIM": File("{log}-claims/records/{claim}", "", "{line}", (errno.EEXIST, errno.ENXIO)),
@@ -82,6 +85,7 @@ KINDS = {
     "COMPRESSION": File("status/compression", "(none|zstd)\n", **REFUSED),
     "IDS": File("status/ids", "(5m|off)\n", **REFUSED),
     "ERRORS": File("status/errors", r"(\S+ [^\n]+: [^\n]+\n)*"),
+    "SPOOL_STATUS": File("status/spool", r"(spool: [^\n]+\n)+", None, NO_SPOOL),
     "HELP": File("status/help", ".*follow.*"),
     "LOG_HELP": Link("{log}/help", r"\.\./status/help"),
     "READER_HELP": Link(IDLE + "/help", r"\.\./\.\./\.\./status/help"),
@@ -147,9 +151,11 @@ def make(dice, mount, log, name):
             flags |= os.O_CREAT | os.O_EXCL
         elif kind in ("DUE_FILE", "ONCE_FILE"):
             flags |= os.O_CREAT
+        elif kind == "SPOOL_FILE":
+            flags |= os.O_CREAT | dice.choice((0, os.O_APPEND))  # with and without passthrough
         elif writes and kind.endswith("_KEY"):
             flags |= os.O_CREAT | os.O_TRUNC
-        errors = getattr(row, "errors", ()) + (MAP_ERRORS.get(kind, ()) if way == "map" else ())
+        errors = row.errors + (MAP_ERRORS.get(kind, ()) if way == "map" else ())
         path = row.path.format(log=log, thread=f"{name}-{thread}", claim=next(claims) if kind == "CLAIM" else 0)
         return {"number": next(numbers), "kind": kind, "way": way, "path": f"{mount}/{path}", "held": held,
                 "flags": flags | os.O_NONBLOCK * (errno.EAGAIN in errors), "errors": errors,
@@ -159,7 +165,7 @@ def make(dice, mount, log, name):
     uses += 8 * [("OWN_KEY", "write"), ("EMPTY_KEY", "write"), ("APPEND", "write"), ("STREAM", "read")]
     dice.shuffle(uses)
     steps = [step(*use, index % THREADS) for index, use in enumerate(uses)]
-    last = [(kind, "write") for kind in ("OWN_KEY", "EMPTY_KEY", "LINES", "BUFFERED", "RETENTION")]
+    last = [(kind, "write") for kind in ("OWN_KEY", "EMPTY_KEY", "LINES", "BUFFERED", "SPOOL_FILE", "RETENTION")]
     last += [(kind, "read") for kind in ("TAKE_JOB", "PENDING_JOB", "READER_FOLLOW", "STREAM")]
     return {"limit": LIMIT, "threads": [steps[thread::THREADS] for thread in range(THREADS)],
             "busy": [step("KEY", way, "busy") | {"number": 0} for way in ("map", "map", "poll")],
