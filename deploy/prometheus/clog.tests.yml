@@ -118,6 +118,15 @@ tests:
           - {labels: 'ALERTS{alertname="ClogBufferedLinesLost", alertstate="firing", cluster="c", instance="n1", severity="warning"}', value: 1}
       - {expr: ALERTS, eval_time: 12m, exp_samples: []}
 
+  - name: a clog mount is no member, so it never scrubs, and may stop
+    interval: 1m
+    input_series:
+      - {series: 'up{job="clog-mount", cluster="c", instance="web1"}', values: 1 0}
+      - {series: 'clog_scrub_timestamp_seconds{job="clog-mount", cluster="c", instance="web1"}', values: '-700000'}
+      - {series: 'process_start_time_seconds{job="clog-mount", cluster="c", instance="web1"}', values: '-700000'}
+    promql_expr_test:
+      - {expr: ALERTS, eval_time: 1m, exp_samples: []}
+
   - name: lines wait in the spool of a clog mount, and then are lost
     interval: 10s
     input_series:
