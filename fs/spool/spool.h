@@ -24,7 +24,7 @@
  *     sending.c   decides on rounds, and appends       quota.c     chooses the lines that a full spool drops
  *     report.c    metrics, events and status           spool.c     start, stop, and the timer that drives it all
  *     load.c      reads the directory at a start       lane.c      the threads
- *     directory.c the files of the directory           progress.c  the file that says what was sent
+ *     progress.c  the file that says what was sent     directory.c the directory's files, with directory_queue.c
  *     round.c     a thread's work for one log: it drops lines, makes a batch, saves the progress and frees space
  *
  * May use: core/ and mount/. */

@@ -1,0 +1,215 @@
+/* directory_queue: the calls of directory.h for a queue's lines and marks. */
+#include "fs/spool/directory_calls.h"
+
+#include "base/parse/parse.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+
+/* ---- Queues ---- */
+
+void directory_name_queue(struct directory_queue *queue, const char *folder, uint64_t number, uint64_t user,
+                          const char *name)
+{
+	*queue = (struct directory_queue){.number = number, .user = user};
+	(void)snprintf(queue->path, sizeof queue->path, "%s/%016" PRIx64 "-%" PRIu32 "-%" PRIu32 "-%s", folder, number,
+	               (uint32_t)user, (uint32_t)(user >> 32), name);
+	queue->name = queue->path + strlen(queue->path) - strlen(name);
+}
+
+/* Reads a decimal id and the dash after it. */
+static bool parse_id(const char **text, uint64_t *id)
+{
+	const size_t size = strcspn(*text, "-");
+	const bool is_valid = (*text)[size] == '-' && parse_canonical_decimal(*text, size, UINT32_MAX, id);
+	*text += size + is_valid;
+	return is_valid;
+}
+
+bool directory_parse_queue(struct directory_queue *queue, const char *folder, const char *entry)
+{
+	uint64_t uid = 0;
+	uint64_t gid = 0;
+	if (strspn(entry, HEX) != DIGITS || entry[DIGITS] != '-')
+		return false;
+	const char *name = entry + DIGITS + 1;
+	if (!parse_id(&name, &uid) || !parse_id(&name, &gid) || name[0] == '\0' || strlen(name) > SPOOL_NAME_MAX)
+		return false;
+	directory_name_queue(queue, folder, strtoull(entry, NULL, 16), gid << 32 | uid, name);
+	return true;
+}
+
+static const char *folder_of(const struct directory_queue *queue, char path[static DIRECTORY_PATH_SIZE])
+{
+	(void)snprintf(path, DIRECTORY_PATH_SIZE, "%.*s", (int)strcspn(queue->path, "/"), queue->path);
+	return path;
+}
+
+static const char *marks_of(const struct directory_queue *queue, char path[static DIRECTORY_PATH_SIZE])
+{
+	(void)snprintf(path, DIRECTORY_PATH_SIZE, "%.*s" MARKS, (int)(strcspn(queue->path, "/") + 1 + DIGITS),
+	               queue->path);
+	return path;
+}
+
+int directory_open_queue(const struct directory *dir, const struct directory_queue *queue, int flags)
+{
+	return open_file(dir, queue->path, flags);
+}
+
+bool directory_has_writer(const struct directory *dir, const struct directory_queue *queue)
+{
+	const int rc = dir->has_leases ? try_lease(dir, queue->path, 0) : 0;
+	return rc != 0 && rc != -ENOENT;
+}
+
+static int read_file(const struct directory *dir, const char *path, void *to, size_t size, uint64_t position)
+{
+	const int fd = open_file(dir, path, O_RDONLY);
+	if (fd < 0)
+		return fd;
+	for (size_t done = 0; done < size;) {
+		const ssize_t count = pread(fd, (char *)to + done, size - done, (off_t)(position + done));
+		if (count <= 0)
+			return closing(fd, count < 0 ? -errno : -ENODATA);
+		done += (size_t)count;
+	}
+	return closing(fd, 0);
+}
+
+int directory_read(const struct directory *dir, const struct directory_queue *queue, void *to, size_t size,
+                   uint64_t position)
+{
+	return read_file(dir, queue->path, to, size, position);
+}
+
+int directory_cut_zeros(const struct directory *dir, const struct directory_queue *queue)
+{
+	char page[PAGE];
+	struct stat attr;
+	const int fd = directory_open_queue(dir, queue, O_RDWR);
+	if (fd < 0 || fstat(fd, &attr) != 0)
+		return fd < 0 ? fd : closing(fd, -errno);
+	off_t end = attr.st_size;
+	for (ssize_t rest = 0; rest == 0 && end > 0;) {
+		const off_t begin = (end - 1) / PAGE * PAGE;
+		rest = pread(fd, page, (size_t)(end - begin), begin);
+		if (rest != end - begin)
+			return closing(fd, -EIO);
+		while (rest > 0 && page[rest - 1] == '\0')
+			rest--;
+		end = begin + rest;
+	}
+	return closing(fd, end < attr.st_size ? outcome(ftruncate(fd, end)) : 0);
+}
+
+int directory_end_line(const struct directory *dir, const struct directory_queue *queue)
+{
+	struct stat attr;
+	char last = '\n';
+	int rc = outcome(fstatat(dir->fd, queue->path, &attr, 0));
+	if (rc == 0 && attr.st_size > 0)
+		rc = directory_read(dir, queue, &last, 1, (uint64_t)attr.st_size - 1);
+	if (rc != 0 || last == '\n')
+		return rc;
+	const int fd = directory_open_queue(dir, queue, O_WRONLY | O_APPEND);
+	return fd < 0 ? fd : closing(fd, outcome(write(fd, "\n", 1)));
+}
+
+int directory_sync(const struct directory *dir, struct directory_queue *queue)
+{
+	char folder[DIRECTORY_PATH_SIZE];
+	const int fd = directory_open_queue(dir, queue, O_RDONLY);
+	if (fd < 0)
+		return fd;
+	int rc = closing(fd, outcome(fdatasync(fd)));
+	if (rc != 0)
+		queue->has_failed = true;
+	if (rc != 0 || queue->has_failed)
+		return rc != 0 ? rc : -EIO;
+	if (queue->is_durable)
+		return 0;
+	rc = directory_sync_folder(dir, folder_of(queue, folder));
+	if (rc == 0)
+		rc = outcome(fsync(dir->fd));
+	queue->is_durable = rc == 0;
+	if (rc == -EIO || rc == -ENOSPC)
+		queue->has_failed = true;
+	return rc;
+}
+
+static int punch(const struct directory *dir, const char *path, uint64_t begin, uint64_t end)
+{
+	if (begin >= end)
+		return 0;
+	const int fd = open_file(dir, path, O_WRONLY);
+	if (fd < 0)
+		return fd;
+	/* A punch holds up the file's writers, so the cached pages go before it. */
+	posix_fadvise(fd, (off_t)begin, (off_t)(end - begin), POSIX_FADV_DONTNEED);
+	return closing(fd, outcome(fallocate(fd, PUNCH, (off_t)begin, (off_t)(end - begin))));
+}
+
+int directory_free(const struct directory *dir, const struct directory_queue *queue, uint64_t begin, uint64_t end,
+                   uint64_t mark)
+{
+	char path[DIRECTORY_PATH_SIZE];
+	punch(dir, marks_of(queue, path), 0, mark * sizeof(struct directory_mark) / PAGE * PAGE);
+	return punch(dir, queue->path, begin, end);
+}
+
+uint64_t directory_skip_freed(const struct directory *dir, const struct directory_queue *queue, uint64_t position)
+{
+	char page[PAGE];
+	const int fd = directory_open_queue(dir, queue, O_RDONLY);
+	if (fd < 0)
+		return position;
+	/* A freed range begins within a block, and only its whole blocks become a hole. */
+	const off_t probe = (off_t)(position + PAGE - 1) / PAGE * PAGE;
+	const off_t data = lseek(fd, probe, SEEK_DATA);
+	const bool is_freed = data > probe && pread(fd, page, 1, (off_t)position) == 1 && page[0] == '\0';
+	const ssize_t size = is_freed ? pread(fd, page, sizeof page, data) : 0;
+	close(fd);
+	ssize_t zeros = 0;
+	while (zeros < size && page[zeros] == '\0')
+		zeros++;
+	return zeros < size ? (uint64_t)(data + zeros + (page[zeros] == '\n')) : position;
+}
+
+int directory_remove(const struct directory *dir, const struct directory_queue *queue)
+{
+	char path[DIRECTORY_PATH_SIZE];
+	unlinkat(dir->fd, marks_of(queue, path), 0);
+	return unlinkat(dir->fd, queue->path, 0) != 0 && errno != ENOENT ? -errno : 0;
+}
+
+/* ---- Marks ---- */
+
+uint64_t directory_count_marks(const struct directory *dir, const struct directory_queue *queue)
+{
+	char path[DIRECTORY_PATH_SIZE];
+	struct stat attr;
+	if (fstatat(dir->fd, marks_of(queue, path), &attr, 0) != 0)
+		return 0;
+	return (uint64_t)attr.st_size / sizeof(struct directory_mark);
+}
+
+int directory_write_mark(const struct directory *dir, const struct directory_queue *queue, uint64_t index,
+                         const struct directory_mark *mark)
+{
+	char path[DIRECTORY_PATH_SIZE];
+	const int fd = open_file(dir, marks_of(queue, path), O_WRONLY | O_CREAT);
+	if (fd < 0)
+		return fd;
+	return closing(fd, pwrite(fd, mark, sizeof *mark, (off_t)(index * sizeof *mark)) == sizeof *mark ? 0 : -EIO);
+}
+
+int directory_read_mark(const struct directory *dir, const struct directory_queue *queue, uint64_t index,
+                        struct directory_mark *mark)
+{
+	char path[DIRECTORY_PATH_SIZE];
+	return read_file(dir, marks_of(queue, path), mark, sizeof *mark, index * sizeof *mark);
+}
