@@ -157,7 +157,7 @@ def python_watched_file(place):
 def rotating(name, arguments, before=""):
     """A handler of Python's logging that renames its file, and appends nothing once it wants to."""
     @case("python3", f"`logging.handlers.{name}` on `append`, once it rotates", APPEND,
-          "it renames its file; use [`buffered`](#loggers)", works=False)
+          "it renames its file; use [`spool/`](#loggers)", works=False)
     def run(place):
         begin = place.begin()
         place.put("script", f"import logging.handlers, os\n"
@@ -255,8 +255,8 @@ def fio(place):
         assert found == [pattern[:1024]] * 20, (len(found), found[:1])
 
 
-@case("java", "`java.util.logging.FileHandler`", APPEND, "it creates a file `append.lck` beside the log; use a "
-      "[symlink](../guide/writing.md#postgresql-and-javautillogging)", works=False)
+@case("java", "`java.util.logging.FileHandler`", APPEND, "it creates a file `append.lck` beside the log; use "
+      "[`spool/`](#loggers)", works=False)
 def java_lock(place):
     place.shell(": > mnt/append.lck", status=1, complaint="not permitted")
 

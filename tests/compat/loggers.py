@@ -1,12 +1,15 @@
 """Real programs that log numbered messages without a pause, and a cluster that fails under them.
 
-daemons.py and recipes.py choose the programs. Their thorough forms need the packages of `dev/deps loggers`.
+programs.py has the programs. daemons.py runs them on `buffered`, and recipes.py in `spool/`. The thorough forms of both
+need the packages of `dev/deps loggers`.
 """
 
+import contextlib
 import http.client
 import itertools
 import os
 import re
+import signal
 import socket
 import subprocess
 import sys
@@ -14,66 +17,52 @@ import threading
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.join(HERE, "..", "system/lib"))
+sys.path.insert(0, os.path.join(HERE, "..", "docs"))
 
 import cluster  # noqa: E402
 from effort import by_effort  # noqa: E402
 from member import mounts, read  # noqa: E402
+from pages import text as page_text  # noqa: E402
 from users import outcome  # noqa: E402
 from wait import until  # noqa: E402
 
+PAGE = "docs/guide/writing.md"
 PACE_S = 0.02  # between two messages
 LONG = 3000  # the padding of every 50th message
 OUTAGE_S = by_effort(2, 20)
 PORTS = itertools.count(9000)
-ACCESS_LINE = r'127\.0\.0\.1 - - \[[^]]*\] "GET /\?MESSAGE HTTP/1\.1" 204 \S+ "-" "-"'
-PINO_LINE = r'\{"level":30,"time":\d+,"pid":\d+,"hostname":"[^"]*","msg":"MESSAGE"\}'
-# Programs that log the lines of their stdin. Each lacks the set-up of its logger.
-PYTHON = """
-for line in open(0):
-    logging.error(line.strip())
-    print(line, end="", flush=True)
-"""
-NODE = """
-require('readline').createInterface(process.stdin).on('line', (line) => { logger.info(line); console.log(line); });
-"""
-JAVA = """public class Main {
-    public static void main(String[] arguments) {
-        for (var lines = new java.util.Scanner(System.in); lines.hasNextLine();) {
-            String line = lines.nextLine();
-            LOGGER.info(line);
-            System.out.println(line);
-        }
-    }
-}
-"""
-NGINX = """daemon off; pid nginx.pid; user {user}; events {{ }}
-http {{
-  client_body_temp_path t1; proxy_temp_path t2; fastcgi_temp_path t3; uwsgi_temp_path t4; scgi_temp_path t5;
-  {logging}
-  server {{ listen 127.0.0.1:{port}; return 204; }}
-}}
-"""
 
 
-def message(number):
-    return f"line-{number}-{'x' * (LONG if number % 50 == 49 else 20)}-end"
+def guide_cell(row, column):
+    """The pieces of code in the first row of the guide's tables that has this name and this column."""
+    rows = [line.split(" | ") for line in re.findall(rf"^\| {re.escape(row)} \|.*", page_text(PAGE), re.M)]
+    cell = next(cells[column] for cells in rows if column < len(cells))
+    return [piece.replace("\\|", "|") for piece in re.findall("`(.*?)`", cell)]
 
 
 class Logger:
     """A program with a log of its own. This kind logs each line of its stdin, and then copies it to its stdout."""
 
+    row = None  # of the guide's table, from which it takes its settings
     shape = "MESSAGE"  # the pattern of a record, without its newline
     other = None  # the pattern of records that the program adds by itself
+    chatter = ""  # the pattern of its stderr
     ordered = True  # False if it writes through several open files at once
+    long = LONG  # less if the program cuts its messages
+    stays_up = True  # it only appends to an open file
 
     def __init__(self, test, mount="mnt"):
         self.test = test
         self.name = f"{type(self).__name__.lower()}-{mount}"
         self.folder = f"{test.member.folder}/{self.name}"
         self.log = f"{test.member.folder}/{mount}/{self.name}"
-        self.path = self.log + "/buffered"
+        self.files = self.log + ("/spool" if test.spooled else "")  # the folder of its log files
+        self.settings = [self.localize(piece) for piece in guide_cell(self.row, 1)] if self.row else []
+        named = re.search(re.escape(self.files) + r"/[\w.]+", " ".join(self.settings))
+        self.path = named[0] if named else self.localize("/mnt/clog/shop/spool/app.log")
         self.port = next(PORTS)
         self.count = 0  # of the messages that it has taken
+        self.may_lack = ()  # the numbers of those that its log need not have
         self.failure = None
         self.turn = threading.Lock()
         self.enough = threading.Event()
@@ -83,6 +72,15 @@ class Logger:
         self.start()
         test.addCleanup(self.enough.set)
         self.feeder.start()
+
+    def localize(self, setting):
+        """The guide's setting with this program's own log."""
+        if not self.test.spooled:
+            setting = re.sub(r"spool/[\w.]+", "buffered", setting)
+        return setting.replace("/mnt/clog/shop", self.log)
+
+    def message(self, number):
+        return f"line-{number}-{'x' * (self.long if number % 50 == 49 else 20)}-end"
 
     def command(self):
         """Prepares the program's files, and returns its command line."""
@@ -121,15 +119,24 @@ class Logger:
         try:
             while not self.enough.wait(PACE_S):
                 with self.turn:
-                    self.say(message(self.count))
+                    self.say(self.message(self.count))
                     self.count += 1
         except (OSError, AssertionError, http.client.HTTPException) as failure:
             self.failure = failure
 
-    def restart(self):
-        with self.turn:
-            self.end()
-            self.start()
+    def suspend(self):
+        """Ends the program, as the drop-in does before a stop."""
+        self.turn.acquire()
+        self.has_taken(0)
+        self.settle()
+        self.end()
+
+    def resume(self):
+        self.start()
+        self.turn.release()
+
+    def settle(self):
+        """Waits until the program can be ended without a loss."""
 
     def has_taken(self, count):
         self.test.assertEqual((self.failure, self.child.poll()), (None, None), self)
@@ -142,8 +149,8 @@ class Logger:
         for line in self.lines:
             if found := shape.fullmatch(line):
                 numbers.append(int(found[2]))
-                self.test.assertEqual(found[1], message(numbers[-1]), self.name)
-            elif not (self.other and re.fullmatch(self.other + "\n", line)):
+                self.test.assertEqual(found[1], self.message(numbers[-1]), self.name)
+            elif not (self.other and re.fullmatch(f"(?:{self.other})\n", line)):
                 self.test.fail(f"{self.name} stored {line!r}")
         return numbers
 
@@ -152,20 +159,21 @@ class Logger:
             return sorted(set(numbers) - set(self.stored()))
         until(lambda: not missing(), 60, lambda: f"messages {missing()[:20]} of {self}")
 
-    def finish(self, may_lack=()):
+    def expected(self):
+        return [number for number in range(self.count) if number not in self.may_lack]
+
+    def finish(self):
         """Ends the program. Its log must have each message once, as a record of its own."""
         self.enough.set()
         self.feeder.join()
         self.has_taken(0)
-        expected = [number for number in range(self.count) if number not in may_lack]
-        self.drain(expected)
+        self.settle()
+        self.end()
+        self.await_stored(self.expected())
         numbers = self.stored()
         self.test.assertEqual(numbers if self.ordered else sorted(numbers), sorted(set(numbers)), self)
         until(lambda: self.stored() and int(read(self.log + "/next")) == len(self.lines), what="a record is a line")
-
-    def drain(self, expected):
-        self.end()
-        self.await_stored(expected)
+        self.test.assertTrue(re.fullmatch(self.chatter, self.complaints()), self)
 
     def complaints(self):
         return read(self.folder + "/stderr").decode(errors="replace")
@@ -178,6 +186,7 @@ class Server(Logger):
     """A daemon that logs each request. This kind speaks HTTP."""
 
     ordered = False
+    ends_at = signal.SIGTERM
 
     def start(self):
         super().start()
@@ -198,20 +207,20 @@ class Server(Logger):
             connection.close()
 
     def end(self):
-        self.child.terminate()
+        self.child.send_signal(self.ends_at)
         super().end()
 
-    def drain(self, expected):
-        self.await_stored(expected)  # SIGTERM does not wait for the requests in progress
-        self.end()
+    def settle(self):
+        self.await_stored(self.expected())  # SIGTERM does not wait for the requests in progress
 
 
 class LoggersTest(cluster.ClusterTest):
-    """Three members. The programs write at n1, which the faults spare."""
+    """Three members. The programs write at n1, or at a `clog mount` of it."""
 
     certificates = False
     limit_s = 120
     options = ()
+    spooled = False  # the programs write to spool/, not to buffered
     loggers = ()
 
     def add_member(self, number, *more):
@@ -235,11 +244,36 @@ class LoggersTest(cluster.ClusterTest):
         for logger, goal in [(logger, logger.count + count) for logger in loggers or self.loggers]:
             until(lambda: logger.has_taken(goal), 60, lambda: f"message {goal} is taken by {logger}")
 
+    def having(self, *kinds):
+        return [logger for logger in self.loggers if isinstance(logger, kinds)]
+
+    @contextlib.contextmanager
+    def seeing(self, events, loggers):
+        """Waits at its end until the kernel has reported one of these events for each program's files."""
+        folders, path = {logger.files + "/" for logger in loggers}, self.member.folder + "/seen"
+        with open(path, "wb") as seen:
+            watcher = self.spawn(["inotifywait", "-m", "-e", events, "--format", "%w", *folders],
+                                 stdout=seen, stderr=subprocess.PIPE)
+        self.assertIn(b"Watches established.\n", watcher.stderr)
+        yield
+
+        def waiting():
+            return folders - set(read(path).decode().split())
+        until(lambda: not waiting(), 60, lambda: f"{events} in {waiting()}")
+        watcher.terminate()
+        watcher.communicate()
+
+    def finish_all(self):
+        for logger in self.loggers:
+            with self.subTest(logger.name):
+                logger.finish()
+
     def await_outage(self):
         """Waits until a line has waited for a majority for OUTAGE_S."""
         def age_s():
-            metrics = read(self.member.path("status/metrics"))
-            return float(re.search(rb"^clog_buffered_age_seconds\S* (\S+)$", metrics, re.M)[1])
+            metrics = read(self.member.path("status/metrics")).decode()
+            name = "spool" if self.spooled else "buffered"
+            return float(re.search(rf"^clog_{name}_age_seconds\S* (\S+)$", metrics, re.M)[1])
         until(lambda: age_s() >= OUTAGE_S, OUTAGE_S + 60, "the outage has lasted")
 
     def await_health(self):

@@ -1,197 +1,189 @@
-"""The guide's recipes for loggers, taken from its page, go through an outage and a stop of clogd.
+"""Real programs log to `spool/` as the guide says, through an outage, their rotation, crashes, a reload and a stop.
 
-No program may end. The outage costs no message, and after the stop each logs again in the way that the page names.
+None stalls or ends, and in the end each log has every message once and whole. Each program runs at a member's mount or
+at a `clog mount`; at both when thorough. The mounts admit one group, as the package's do, and a keeper stands in for
+systemd's store of descriptors.
 """
 
-import glob
+import contextlib
 import os
-import re
-import shutil
-import socket
+import signal
 import sys
 
-from loggers import ACCESS_LINE, HERE, JAVA, NGINX, NODE, PACE_S, PINO_LINE, PYTHON, Logger, LoggersTest, Server
+import programs
+from loggers import LoggersTest
+from programs import GROUP, Closing, Postgres, Reopening, Rotating
 
-import member  # of tests/system, which loggers puts on the path
-from effort import by_effort
+import cluster  # of tests/system, which loggers puts on the path
+import kernel
+import member
+from effort import by_effort, in_turn, thorough_only
+from keeper import KeptMember
+from member import read
 from wait import until
 
-sys.path.insert(0, os.path.join(HERE, "..", "docs"))
-
-from pages import blocks, program, text  # noqa: E402
-
-PAGE = "docs/guide/writing.md"
-RSYSLOG = """module(load="imuxsock" SysSock.Use="off")
-input(type="imuxsock" Socket="{folder}/socket")
-"""
-JOB = """#!/bin/sh -e
-while read -r line; do echo "$line"; echo "$line" >&3; done
-"""
+OPTIONS = ("--allow-other", "--mode", "660", "--owner", "root:" + GROUP)
+RESENDS = PASSES_THROUGH = kernel.RELEASE >= (6, 9)
+USUAL = [programs.Tee, programs.Stdio, programs.Python, programs.PythonByTime, programs.PythonBySize, programs.Pino,
+         programs.Nginx, programs.Winston, programs.Haproxy, programs.Rsyslog, programs.Cron]
+FURTHER = [programs.WinstonBySize, programs.Logback, programs.LogbackByTime, programs.Java, programs.JavaBySize,
+           programs.Php, programs.Supervisord, programs.SupervisordBySize, programs.Apache, programs.Gunicorn,
+           programs.Redis, programs.Postgres, programs.Mariadb]
 
 
-def code(row, column=1):
-    """The pieces of code in a cell of the page's tables."""
-    line, = re.findall(rf"^\| {row} \|.*", text(PAGE), re.M)
-    return [piece.replace("\\|", "|") for piece in re.findall("`(.*?)`", line.split(" | ")[column])]
-
-
-class Recipe:
-    def local(self, recipe):
-        """The recipe with this program's own log and folder."""
-        return re.sub(r"/var/log/\w+", self.folder, recipe).replace("/mnt/clog/log", self.log)
-
-    def link(self, name):
-        (_, links), = blocks(PAGE, "PostgreSQL and java.util.logging")
-        if not os.path.islink(f"{self.folder}/{name}"):
-            self.test.shell(self.local(next(line for line in links.splitlines() if line.endswith(name))))
-
-    def revive(self):
-        """Does what the page says makes it log again."""
-
-
-class Python(Recipe, Logger):
-    def command(self):
-        return [sys.executable, "-c", self.local(program(PAGE, "logging.FileHandler):")) + PYTHON]
-
-
-class Pino(Recipe, Logger):
-    library, shape = "pino", PINO_LINE
+class Client(member.Member):
+    """A `clog mount`, with what a member has for starting and ending."""
 
     def command(self):
-        rest = f"const {self.library} = require('{self.library}'), logger = {code(self.library)[0]};{NODE}"
-        return ["node", self.put("main.js", self.local(program(PAGE, "new Writable")) + rest)]
+        return [cluster.clog(), "mount", self.mount, *self.options]
 
 
-class Winston(Pino):
-    library, shape = "winston", r'\{"level":"info","message":"MESSAGE"\}'
+class KeptClient(KeptMember, Client):
+    pass
 
 
-class Nginx(Recipe, Server):
-    shape, other = ACCESS_LINE, r"\S+ \S+ \[(alert|emerg)\] .*"
+class SpoolTest(LoggersTest):
+    spooled = True
+    options = OPTIONS
 
-    def command(self):
-        settings = NGINX.format(user="www-data", logging=self.local(" ".join(code("nginx"))), port=self.port)
-        self.options = ["-p", self.folder, "-e", "stderr", "-c", self.put("nginx.conf", settings)]
-        return ["nginx", *self.options]
-
-    def revive(self):
-        self.test.run_program(code("nginx", 2)[0].split() + self.options, quiet=False)
-
-
-class Rsyslog(Recipe, Server):
-    shape, other = r"\S+ \S+ shop: MESSAGE", r"\S+ \S+ rsyslogd: .*"
-
-    def command(self):
-        settings = RSYSLOG.format(folder=self.folder) + self.local(code("rsyslog")[0])
-        return ["rsyslogd", "-n", "-i", "NONE", "-f", self.put("rsyslog.conf", settings)]
-
-    def listens(self):
-        return os.path.exists(self.folder + "/socket")
-
-    def say(self, text):
-        with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as sender:
-            sender.sendto(f"<14>shop: {text}".encode(), self.folder + "/socket")
+    def new_member(self, name="one", *options):
+        one = KeptMember(name, *options)
+        one.options += ("--spool", one.folder + "/spool")
+        os.chmod(one.folder, 0o755)
+        self.members.append(one)
+        return one
 
 
-class Cron(Recipe, Logger):
-    """The crontab's command, run by sh. The job ends at a failed write. Like cron, the test ignores the status."""
+class Recipes(SpoolTest):
+    kinds = by_effort(USUAL, USUAL + FURTHER)
 
-    def command(self):
-        os.chmod(self.put("job", JOB), 0o755)
-        return ["sh", "-c", f"exec 3>&1; PATH=.:$PATH; {self.local(code('cron')[0]).split(maxsplit=5)[5]}; true"]
+    def setUp(self):
+        super().setUp()
+        self.far = KeptClient("far", "--server", f"{self.net}.1:8400", *OPTIONS)
+        self.far.options += ("--spool", self.far.folder + "/spool")
+        self.far.mount = self.member.folder + "/far"
+        self.addCleanup(self.far.close)
+        self.addCleanup(lambda: print("---- clog mount said:\n" + self.far.told(), file=sys.stderr))
+        self.mounts = (self.member, self.far)
+        self.launch(self.far)
 
-    def revive(self):
-        self.restart()
+    def give_up(self):
+        self.far.kill()
+        super().give_up()
 
+    def awaiting_mount(self, one):
+        def mounted():
+            return sum(one.told().count(f"event={name} ") for name in ("mounted", "mount_continued"))
+        times = mounted()
+        return lambda: until(lambda: mounted() > times, 60, f"{one.name} has its mount")
 
-class Postgres(Recipe, Server):
-    shape, other = r'''\{"timestamp":.*,"message":"statement: SELECT 'MESSAGE';",[^{]*\}''', r'\{"timestamp":[^{]*\}'
+    def launch(self, one):
+        await_mount = self.awaiting_mount(one)
+        one.launch()
+        await_mount()
 
-    def command(self):
-        tools = os.path.dirname(max(glob.glob("/usr/lib/postgresql/*/bin/initdb")))
-        as_postgres = ["setpriv", "--reuid=postgres", "--regid=postgres", "--clear-groups"]
-        shutil.chown(self.folder, "postgres")
-        self.test.run_program([*as_postgres, tools + "/initdb", "--no-sync", "--auth=trust", "--no-locale", "data"],
-                              cwd=self.folder)
-        self.link("clog.json")
-        self.put("data/postgresql.conf", self.local(program(PAGE, "logging_collector")) + "log_statement = all\n")
-        self.psql = [tools + "/psql", "-XAt", "-h", self.folder, "-U", "postgres"]
-        return [*as_postgres, tools + "/postgres", "-D", "data", "-h", "", "-k", self.folder]
+    def crash(self):
+        for one in self.mounts:
+            one.kill()
+            self.launch(one)
 
-    def listens(self):
-        probe = self.spawn([*self.psql, "-c", ""])
-        probe.communicate()
-        return probe.returncode == 0
+    def reload(self):
+        for one in self.mounts:
+            await_mount = self.awaiting_mount(one)
+            one.process.send_signal(signal.SIGUSR2)
+            await_mount()
 
-    def start(self):
-        super().start()
-        self.client = self.spawn(self.psql)
-        self.test.addCleanup(self.client.kill)  # the server's stop waits for its clients
-
-    def say(self, text):
-        self.client.stdin.write(f"SELECT '{text}';\n".encode())
-        self.await_echo(self.client, text)
-
-    def end(self):
-        self.client.communicate()
-        super().end()
-
-    def revive(self):
-        self.test.run_program([*self.psql, "-c", code("PostgreSQL", 2)[0]])
-
-
-class Java(Recipe, Logger):
-    shape = r"\S+ INFO MESSAGE"
-
-    def command(self):
-        self.link("clog.log")
-        settings = self.put("logging.properties", self.local(program(PAGE, "FileHandler.pattern")))
-        source = self.put("Main.java", JAVA.replace("LOGGER", "java.util.logging.Logger.getGlobal()"))
-        return ["java", "-Djava.util.logging.config.file=" + settings, source]
-
-    def revive(self):
-        self.restart()
-
-
-USUAL = [Python, Pino, Winston, Nginx, Rsyslog, Cron]
-RECIPES = by_effort(USUAL, USUAL + [Postgres, Java])
-
-
-class Recipes(LoggersTest):
-    options = ("--allow-other", "--mode", "666")
-
-    def test_no_program_ends_and_each_logs_again(self):
-        os.chmod(self.member.folder, 0o755)
-        self.loggers = [recipe(self) for recipe in RECIPES]
+    def rotate(self):
+        with self.seeing("moved_from,create", self.having(Rotating, Reopening, Postgres)):
+            for logger in self.having(Reopening, Postgres):
+                logger.rotate()
         self.let_log()
+
+    @contextlib.contextmanager
+    def without(self, loggers):
+        """As under the drop-in, these programs end before the mount does, and start after it."""
+        for logger in loggers:
+            logger.suspend()
+        yield
+        self.await_health()
+        for logger in loggers:
+            logger.resume()
+        self.let_log()
+
+    def go_through_an_outage(self):
         for other in self.members[1:]:
             other.kill()
+        self.let_log()
+        self.rotate()
         self.await_outage()
         self.let_log()
+        if RESENDS:
+            self.crash()
+            self.rotate()
         self.end_outage()
-        self.member.hand_over()
-        self.await_health()
-        self.let_log()
-        before = {logger: logger.count for logger in self.loggers}
-        for logger, count in before.items():
-            logger.await_stored(range(count))
-
-        self.assertEqual(self.member.stop(), 0)
-        self.let_log(int(1.5 / PACE_S))  # nginx writes once a second
-        self.loggers[RECIPES.index(Cron)].restart()
         self.let_log()
 
-        self.member.launch()
-        self.await_health()
-        for logger in self.loggers:
-            logger.revive()
-        for logger, count in [(logger, logger.count) for logger in self.loggers]:
-            until(lambda: max(logger.stored()) >= count, 60, lambda: f"new messages of {logger}")
-        after = {logger: logger.count for logger in self.loggers}
+    def go_through_a_stop(self):
+        closing = self.having(Closing)
+        staying = closing + [logger for logger in self.loggers if logger.stays_up and PASSES_THROUGH]
+        with self.without([logger for logger in self.loggers if logger not in staying]):
+            before = {logger: logger.count for logger in closing}
+            for one in reversed(self.mounts):
+                self.assertEqual(one.stop(), 0)
+                one.keeper.settle()
+                one.keeper.drop()
+            for logger in staying:
+                self.let_log(loggers=[logger])
+            for one in self.mounts:
+                self.launch(one)
+            for logger, count in before.items():
+                logger.may_lack = range(count, logger.count + 1)
+
+    def test_no_program_stalls_and_every_line_is_stored_once(self):
+        for one in self.mounts:
+            self.assertIn("passthrough" if PASSES_THROUGH else "as requests", self.mode(one))
+            self.assertEqual("as requests" in self.mode(one), not PASSES_THROUGH, self.mode(one))
+        self.loggers = [kind(self, mount) for turn, mount in enumerate(("mnt", "far"))
+                        for kind in in_turn(self.kinds, turn, 2)]
         self.let_log()
-        for logger in self.loggers:
-            with self.subTest(logger.name):
-                logger.finish(may_lack=range(before[logger], after[logger]))
+        self.go_through_an_outage()
+        with self.without([] if RESENDS else self.loggers):
+            self.crash()
+        self.reload()
+        self.rotate()
+        self.go_through_a_stop()
+        self.rotate()
+        self.finish_all()
+        self.assertNotRegex(self.member.told() + self.far.told(), "event=spool_(lost|repeated|held|failed)")
+
+    def mode(self, one):
+        return read(one.path("status/spool")).decode().splitlines()[0]
+
+
+@thorough_only("needs logrotate")
+class Logrotate(SpoolTest):
+    """What docs/reference/programs.md says of it."""
+
+    count = 1
+
+    def test_no_rule_harms_the_daemons_lines(self):
+        nginx = programs.Nginx(self)
+        self.loggers = [nginx]
+
+        def rotate(*directives, **options):
+            self.let_log(5)
+            nginx.run_logrotate(*directives, **options)
+            return sorted(set(os.listdir(nginx.files)) - {"access.log", "error.log"})
+
+        self.assertEqual(rotate(status=1), [])
+        self.assertIn("insecure permissions", self.complaint)
+        self.assertEqual(rotate("su root root", "notifempty", "compress", "create"), [])
+        self.assertEqual(rotate("su root root", "create 0640 www-data adm"), ["access.log.1"])
+        self.assertEqual(rotate("su root root", "copytruncate"), ["access.log.1", "access.log.2"])
+        rotate("su root root", "compress", status=1)
+        self.assertIn("Operation not permitted", self.complaint)
+        self.let_log()
+        self.finish_all()
 
 
 if __name__ == "__main__":

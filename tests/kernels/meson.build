@@ -85,4 +85,9 @@ foreach suite, rows : {
 endforeach
 test('ext4_root_linux-5.10', python, args: ['-B', files('../ext4/ext4.py'), clogd, 'Plain'], env: {'CLOG_TEST_SETTING': 'root'},
   depends: clog, suite: ['linux-5.10', 'kernels', 'slow'], timeout: 600)
+# Real loggers in spool/. From 6.9 on they have passthrough, and stay up through a crash and a stop.
+foreach suite : ['linux-6.1', 'linux-6.12']
+  test('recipes_loggers_' + suite, python, args: ['-B', files('../compat/recipes.py'), clogd, 'Recipes'], depends: clog,
+    suite: [suite, 'kernels', 'slow'], timeout: 600)
+endforeach
 test('kernels_listed', python, args: ['-B', files('listed.py'), listed], suite: 'style')
