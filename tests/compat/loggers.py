@@ -27,7 +27,6 @@ from users import outcome  # noqa: E402
 from wait import until  # noqa: E402
 
 PAGE = "docs/guide/writing.md"
-PACE_S = 0.02  # between two messages
 LONG = 3000  # the padding of every 50th message
 OUTAGE_S = by_effort(2, 20)
 PORTS = itertools.count(9000)
@@ -117,7 +116,7 @@ class Logger:
 
     def feed(self):
         try:
-            while not self.enough.wait(PACE_S):
+            while not self.enough.wait(self.test.pace_s):
                 with self.turn:
                     self.say(self.message(self.count))
                     self.count += 1
@@ -220,6 +219,7 @@ class LoggersTest(cluster.ClusterTest):
     certificates = False
     limit_s = 120
     options = ()
+    pace_s = 0.02  # between two messages of a program
     spooled = False  # the programs write to spool/, not to buffered
     loggers = ()
 
@@ -264,6 +264,8 @@ class LoggersTest(cluster.ClusterTest):
         watcher.communicate()
 
     def finish_all(self):
+        for logger in self.loggers:
+            logger.enough.set()
         for logger in self.loggers:
             with self.subTest(logger.name):
                 logger.finish()

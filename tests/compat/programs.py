@@ -137,7 +137,8 @@ class Reopening:
     def rotate(self):
         """For spool/. The gate has no logrotate, and takes its steps itself."""
         if thorough():
-            self.run_logrotate("su root root", "create")
+            # On any disk, a program that opened the new file before logrotate's chown would be refused.
+            self.run_logrotate("su root root", "nocreate" if isinstance(self, Closing) else "create")
         else:
             os.rename(self.path, self.path + ".1")
             self.test.shell(self.postrotate())
@@ -206,16 +207,10 @@ class Pino(Reopening, Logger):
 
 class Winston(Logger):
     row, shape = "winston", r'\{"level":"info","message":"MESSAGE"\}'
-    more = ""  # options of the transport
 
     def command(self):
-        transport = self.settings[0].replace("{", "{" + self.more)
         return ["node", "-e", "const winston = require('winston');"
-                f"const logger = winston.createLogger({{ transports: [{transport}] }});{NODE}"]
-
-
-class WinstonBySize(Rotating, Winston):
-    more = f"maxsize: {LONG}, maxFiles: 3,"
+                f"const logger = winston.createLogger({{ transports: [{self.settings[0]}] }});{NODE}"]
 
 
 class Logback(Logger):

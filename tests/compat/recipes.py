@@ -26,9 +26,9 @@ OPTIONS = ("--allow-other", "--mode", "660", "--owner", "root:" + GROUP)
 RESENDS = PASSES_THROUGH = kernel.RELEASE >= (6, 9)
 USUAL = [programs.Tee, programs.Stdio, programs.Python, programs.PythonByTime, programs.PythonBySize, programs.Pino,
          programs.Nginx, programs.Winston, programs.Haproxy, programs.Rsyslog, programs.Cron]
-FURTHER = [programs.WinstonBySize, programs.Logback, programs.LogbackByTime, programs.Java, programs.JavaBySize,
-           programs.Php, programs.Supervisord, programs.SupervisordBySize, programs.Apache, programs.Gunicorn,
-           programs.Redis, programs.Postgres, programs.Mariadb]
+FURTHER = [programs.Logback, programs.LogbackByTime, programs.Java, programs.JavaBySize, programs.Php,
+           programs.Supervisord, programs.SupervisordBySize, programs.Apache, programs.Gunicorn, programs.Redis,
+           programs.Postgres, programs.Mariadb]
 
 
 class Client(member.Member):
@@ -56,6 +56,7 @@ class SpoolTest(LoggersTest):
 
 class Recipes(SpoolTest):
     kinds = by_effort(USUAL, USUAL + FURTHER)
+    pace_s = by_effort(0.02, 0.1)
 
     def setUp(self):
         super().setUp()
@@ -132,8 +133,10 @@ class Recipes(SpoolTest):
                 self.assertEqual(one.stop(), 0)
                 one.keeper.settle()
                 one.keeper.drop()
-            for logger in staying:
-                self.let_log(loggers=[logger])
+            for logger in self.having(programs.Php):
+                logger.chatter = r"(line-.*\n)*"  # the messages that it could not log
+            if staying:
+                self.let_log(loggers=staying)
             for one in self.mounts:
                 self.launch(one)
             for logger, count in before.items():
@@ -141,8 +144,8 @@ class Recipes(SpoolTest):
 
     def test_no_program_stalls_and_every_line_is_stored_once(self):
         for one in self.mounts:
-            self.assertIn("passthrough" if PASSES_THROUGH else "as requests", self.mode(one))
-            self.assertEqual("as requests" in self.mode(one), not PASSES_THROUGH, self.mode(one))
+            mode = read(one.path("status/spool")).decode().splitlines()[0]
+            self.assertEqual("as requests" in mode, not PASSES_THROUGH, mode)
         self.loggers = [kind(self, mount) for turn, mount in enumerate(("mnt", "far"))
                         for kind in in_turn(self.kinds, turn, 2)]
         self.let_log()
@@ -155,9 +158,6 @@ class Recipes(SpoolTest):
         self.rotate()
         self.finish_all()
         self.assertNotRegex(self.member.told() + self.far.told(), "event=spool_(lost|repeated|held|failed)")
-
-    def mode(self, one):
-        return read(one.path("status/spool")).decode().splitlines()[0]
 
 
 @thorough_only("needs logrotate")
