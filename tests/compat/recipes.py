@@ -15,15 +15,14 @@ from loggers import LoggersTest
 from programs import GROUP, Closing, Postgres, Reopening, Rotating
 
 import cluster  # of tests/system, which loggers puts on the path
-import kernel
 import member
 from effort import by_effort, in_turn, thorough_only
 from keeper import KeptMember
 from member import read
+from spooled import PASSES
 from wait import until
 
 OPTIONS = ("--allow-other", "--mode", "660", "--owner", "root:" + GROUP)
-RESENDS = PASSES_THROUGH = kernel.RELEASE >= (6, 9)
 USUAL = [programs.Tee, programs.Stdio, programs.Python, programs.PythonByTime, programs.PythonBySize, programs.Pino,
          programs.Nginx, programs.Winston, programs.Haproxy, programs.Rsyslog, programs.Cron]
 FURTHER = [programs.Logback, programs.LogbackByTime, programs.Java, programs.JavaBySize, programs.Php,
@@ -118,7 +117,7 @@ class Recipes(SpoolTest):
         self.rotate()
         self.await_outage()
         self.let_log()
-        if RESENDS:
+        if PASSES:
             self.crash()
             self.rotate()
         self.end_outage()
@@ -126,7 +125,7 @@ class Recipes(SpoolTest):
 
     def go_through_a_stop(self):
         closing = self.having(Closing)
-        staying = closing + [logger for logger in self.loggers if logger.stays_up and PASSES_THROUGH]
+        staying = closing + [logger for logger in self.loggers if logger.stays_up and PASSES]
         with self.without([logger for logger in self.loggers if logger not in staying]):
             before = {logger: logger.count for logger in closing}
             for one in reversed(self.mounts):
@@ -145,12 +144,12 @@ class Recipes(SpoolTest):
     def test_no_program_stalls_and_every_line_is_stored_once(self):
         for one in self.mounts:
             mode = read(one.path("status/spool")).decode().splitlines()[0]
-            self.assertEqual("as requests" in mode, not PASSES_THROUGH, mode)
+            self.assertEqual("as requests" in mode, not PASSES, mode)
         self.loggers = [kind(self, mount) for turn, mount in enumerate(("mnt", "far"))
                         for kind in in_turn(self.kinds, turn, 2)]
         self.let_log()
         self.go_through_an_outage()
-        with self.without([] if RESENDS else self.loggers):
+        with self.without([] if PASSES else self.loggers):
             self.crash()
         self.reload()
         self.rotate()
