@@ -30,7 +30,7 @@ before_6_6 = [
   ['exec_input', []],
   ['keys_closes', ['Kills']],
 ]
-# From 6.9 on a mount outlives a crash. Both sides run, since this machine's kernel shows only one.
+# From 6.9 on a mount outlives a crash, and spool/ has passthrough. Both sides run, since this machine's kernel shows only one.
 crashes = [
   ['buffered', ['AtAMember.test_a_crash_spoils_only_the_files_that_had_something_to_lose']],
   ['buffered_outages', ['AtAMember.test_a_write_that_waits_goes_on_after_a_crash']],
@@ -42,6 +42,9 @@ crashes = [
   ['mount_queue', ['Continuing.test_so_does_a_crash_under_systemd']],
   ['mount_readers', ['Continuing']],
   ['random_keys', ['Sequences.test_the_close_of_a_child_does_not_use_up_the_error_of_a_crash']],
+  ['spool_files', ['Costs.test_appends_and_closes_send_no_request', 'Records', 'Names.test_no_rotation_loses_repeats_or_garbles_a_line']],
+  ['spool_restarts', ['Restarts.test_writers_go_through_reloads_and_crashes', 'Restarts.test_passthrough_goes_on_while_clogd_is_stopped',
+    'OnItsOwnDisk.test_a_disk_that_has_filled_during_a_stop_is_emptied_again']],
   ['stream_inode', ['StreamInode.test_so_does_a_crash_under_systemd']],
   ['watched_keys', ['AtAMember.test_after_a_crash_removals_may_have_no_name']],
   ['watched_logs', ['AtAMember.test_after_a_crash_the_stand_in_reports_changes'], 'unit'],
