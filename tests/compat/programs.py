@@ -2,6 +2,7 @@
 
 import contextlib
 import glob
+import http.client
 import os
 import shutil
 import signal
@@ -96,7 +97,8 @@ frontend shop
   mode http
   log global
   option httplog
-  timeout client 50s
+  option dontlognull
+  timeout client 1h
   http-request return status 204
 """
 WSGI = """def application(environment, respond):
@@ -295,10 +297,13 @@ class Apache(Reopening, Server):
 
 
 class Haproxy(Server):
-    """It clears O_APPEND on its stdout before the first line."""
+    """It clears O_APPEND on its stdout before the first line.
+
+    On any file, a thread drops its line if another thread's write takes long. One connection stays with one thread.
+    """
 
     row, shape = "HAProxy", r'127\.0\.0\.1:\d+ \[[^]]*\] shop [^"]* 204 [^"]* "GET /\?MESSAGE HTTP/1\.1"'
-    other = r'127\.0\.0\.1:\d+ [^"]* "<BADREQ>"|Proxy \S+ stopped .*'  # the first is for listens()
+    other = r"Proxy \S+ stopped .*"
     chatter = r"(\[WARNING\] .* Proxy \S+ stopped .*\n)*"
     long = 800
     ends_at = signal.SIGUSR1
@@ -306,6 +311,20 @@ class Haproxy(Server):
     def command(self):
         self.put("haproxy.cfg", HAPROXY.format(setting=self.settings[0], port=self.port))
         return ["sh", "-c", "exec haproxy -db -f haproxy.cfg " + self.settings[1]]
+
+    def start(self):
+        super().start()
+        self.connection = http.client.HTTPConnection("127.0.0.1", self.port)
+        self.test.addCleanup(self.connection.close)
+
+    def say(self, text):
+        self.connection.request("GET", "/?" + text)
+        with self.connection.getresponse() as response:
+            self.test.assertEqual(response.status, 204)
+
+    def end(self):
+        self.connection.close()
+        super().end()
 
 
 class Gunicorn(Reopening, Server):
