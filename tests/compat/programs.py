@@ -264,11 +264,14 @@ class Php(Closing, Logger):
 
 
 class Supervisord(Logger):
+    """Its child prints the messages, and supervisord copies them to the stdout_logfile."""
+
     row = "supervisord"
     size = 0
 
     def command(self):
-        settings = "\n".join(self.settings).replace("maxbytes=0", f"maxbytes={self.size}")
+        rotation = f"stdout_logfile_maxbytes={self.size}" if self.size else self.settings[1]
+        settings = f"{self.settings[0]}\n{rotation}\n"
         return ["supervisord", "-c", self.put("supervisord.conf", SUPERVISORD + settings)]
 
 
@@ -328,6 +331,8 @@ class Haproxy(Server):
 
 
 class Gunicorn(Reopening, Server):
+    """The messages go to its --access-logfile, and its other lines to the --error-logfile."""
+
     row, shape, other = "Gunicorn", ACCESS_LINE, r"\[[^]]*\] \[\d+\] \[INFO\] .*"
 
     def command(self):
@@ -400,6 +405,8 @@ class Redis(Closing, Reopening, Database):
 
 
 class Postgres(Database):
+    """Its logging_collector names the files in log_directory by their time."""
+
     row, shape = "PostgreSQL", r"\S+ \S+ \S+ \[\d+\] LOG:  statement: SELECT 'MESSAGE';"
     other = r"\S+ \S+ \S+ \[\d+\] (LOG:  (?!.*line-\d).*|FATAL:  the database system is starting up)"
     chatter = r"(.* LOG:  redirecting log output .*\n.* HINT:  Future log output .*\n)*"
@@ -426,6 +433,8 @@ class Postgres(Database):
 
 
 class Mariadb(Reopening, Database):
+    """The messages go to its general_log_file, and most other lines to log_error."""
+
     row, shape = "MariaDB", r"(?:\d+ +[\d:]+|\t)\t +\d+ Query\tSELECT 'MESSAGE'"
     other = r"(?!.*(line-\d|\[ERROR\])).*"
     chatter = r"(.* \[Warning\] .*(MAC address|max_open_files).*\n)*"  # before it has opened its log
