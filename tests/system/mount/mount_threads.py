@@ -20,7 +20,7 @@ class Threads(MemberTest):
 
     def setUp(self):
         super().setUp()
-        self.member.options = ("--grpc", ADDRESS)
+        self.member.options = ("--grpc", ADDRESS, "--spool", self.member.folder + "/spool")
         self.member.start()
 
     def test_the_mount_of_clogd(self):
@@ -28,7 +28,7 @@ class Threads(MemberTest):
 
     def test_clog_mount(self):
         mount = self.member.folder + "/elsewhere"
-        process = self.spawn([clog(), "mount", mount, "--server", ADDRESS])
+        process = self.spawn([clog(), "mount", mount, "--server", ADDRESS, "--spool", mount + ".spool"])
         until(lambda: holds(mount + "/log/first", b"0\n"))
         exercise(mount, ROUNDS, process.pid)
 
