@@ -82,7 +82,8 @@ void pools_init(struct fs *fs, const struct fs_options *options)
 	static const struct pool_rule outage = {WRITE_BYTES("256 MiB", WAIT_OUTAGE_FACTOR * WAIT_WRITES_SIZE_MAX)};
 	for (size_t kind = 0; kind < POOLS_KIND_COUNT; kind++)
 		fs->pools[kind].rule = rules[kind];
-	/* A mount with several users or a spool hardly stalls in an outage (defer.c), so it has to hold the writes itself. */
+	/* A mount with several users or a spool hardly stalls in an outage (defer.c), so it has to hold the writes
+	 * itself. */
 	if (options->append_timeout_ms > FS_DEADLINE_MS || options->allow_other || options->spool.folder != NULL)
 		fs->pools[POOLS_WRITE_BYTES].rule = outage;
 }

@@ -6,8 +6,8 @@
 #define LOCAL_SPOOLS_MOUNTS_MAX 64U /* that are asked */
 #define LOCAL_SPOOLS_SIZE 16384U    /* bytes of their lines, with the NUL */
 
-/* Returns the lines of status/spool of each such mount that this user may observe, as "spool: MOUNT: SENTENCE". The text
- * is static. Blocks, and reads the mounts in child processes. */
+/* Returns the lines of status/spool of each such mount that this user may observe, as "spool: MOUNT: SENTENCE". The
+ * text is static. Blocks, and reads the mounts in child processes. */
 const char *local_spools(void);
 
 #endif

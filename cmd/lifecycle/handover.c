@@ -202,8 +202,9 @@ static void exited(uv_process_t *process, int64_t status, int signal_number)
 	if (check->handover == NULL)
 		return;
 	check->handover->check = NULL;
-	const ssize_t size = pread(check->answer, check->handover->next_spool, sizeof check->handover->next_spool - 1, 0);
-	check->handover->next_spool[size > 0 ? size : 0] = '\0';
+	char *const next_spool = check->handover->next_spool;
+	const ssize_t size = pread(check->answer, next_spool, sizeof check->handover->next_spool - 1, 0);
+	next_spool[size > 0 ? size : 0] = '\0';
 	if (status == 0 && signal_number == 0)
 		check->accepted(check->arg);
 	else
@@ -240,7 +241,8 @@ void handover_check(struct handover *handover, struct uv_loop_s *loop, void (*ac
 	const int answer = has_memory ? memfd_create("clog-check", MFD_CLOEXEC) : -1;
 	int rc = !has_memory ? -ENOMEM : answer < 0 ? -errno : 0;
 	if (rc == 0) {
-		*check = (struct handover_check){.handover = handover, .accepted = accepted, .arg = arg, .answer = answer};
+		*check = (struct handover_check){
+			.handover = handover, .accepted = accepted, .arg = arg, .answer = answer};
 		uv_stdio_container_t streams[] = {{.flags = UV_IGNORE},
 		                                  {.flags = UV_INHERIT_FD, .data.fd = answer},
 		                                  {.flags = UV_INHERIT_FD, .data.fd = STDERR_FILENO}};

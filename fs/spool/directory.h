@@ -1,4 +1,5 @@
-/* directory: the files of a spool's directory, whose layout is in docs/internals/formats.md. Each log has a *folder* there.
+/* directory: the files of a spool's directory, whose layout is in docs/internals/formats.md. Each log has a
+ * *folder* there.
  *
  * All calls block, and may run on any thread. They return 0 or a negative errno. No descriptor stays open, so the
  * number of files is not limited by that of descriptors. Small facts are the texts of symbolic links, which are never

@@ -113,8 +113,8 @@ int progress_save(const struct directory *dir, const char *folder, const struct 
 	return rc;
 }
 
-/* Reads one of the files; -EBADMSG if it is missing or unreadable. A crash may have left it unsynced, and the next save overwrites
- * the other one. */
+/* Reads one of the files; -EBADMSG if it is missing or unreadable. A crash may have left it unsynced, and the next
+ * save overwrites the other one. */
 static int read_state(const struct directory *dir, const char *folder, unsigned slot, struct buffer *bytes)
 {
 	struct stat attr;
