@@ -35,6 +35,7 @@ void portable_locate(struct config *config, const char *path)
 	memcpy(name, config->tls, sizeof name);
 	relocate(config->tls, name, folder);
 	relocate(config->data, name, folder);
+	relocate(config->spool, name, folder);
 	for (unsigned i = 0; i < config->mount_count; i++)
 		relocate(config->mount[i], name, folder);
 }

@@ -7,8 +7,8 @@
 #include "cmd/options/config.h"
 
 /* If `tls` is a plain name that leads to no certificate, and the file at `path` has one beside it, then that name
- * stands for the file's own folder: this replaces it in `tls`, `data` and `mount`. The member could not have started
- * otherwise. */
+ * stands for the file's own folder: this replaces it in `tls`, `data`, `spool` and `mount`. The member could not have
+ * started otherwise. */
 void portable_locate(struct config *config, const char *path);
 
 #endif

@@ -87,6 +87,7 @@ class Local(member.MemberTest):
             self.addCleanup(self.stop, child)
             until(lambda: member.mounts(f"{self.folder}/{name}/mnt"), what="it mounts in its own folder")
             self.assertTrue(os.path.isdir(f"{self.folder}/{name}/data"))
+            self.assertTrue(os.path.isdir(f"{self.folder}/{name}/spool"))
         self.await_voters(3)
         until(lambda: re.search("health +ok", self.clog("--tls", "admin", "status")), 60, "all voters have reported")
         load = self.spawn(["clog", "bench", "--seconds", "1h"], env=self.environment, stdout=subprocess.DEVNULL)
