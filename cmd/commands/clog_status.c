@@ -184,12 +184,24 @@ static int print(struct remote *remote, const char *caveats, bool json, struct c
 	return status;
 }
 
-/* The rows about the spool, and about lines that wait in `buffered`, matter also to somebody who reads a pipe. */
+static bool has(const char *row, size_t size, const char *words)
+{
+	return memmem(row, size, words, strlen(words)) != NULL;
+}
+
+/* The spool's words come from fs/spool/report.c. */
+static bool is_warning(const char *row, size_t size)
+{
+	if (strncmp(row, "spool: ", strlen("spool: ")) == 0)
+		return has(row, size, " bytes for '") || has(row, size, "below level 3");
+	return strncmp(row, "buffered: ", strlen("buffered: ")) == 0;
+}
+
+/* Unsent lines and missing attributes matter also to somebody who reads a pipe. While all is well, stderr is empty. */
 static void warn_of_lines(const char *lines)
 {
 	for (size_t size; (size = strcspn(lines, "\n")) > 0; lines += size + (lines[size] != '\0'))
-		if (strncmp(lines, "buffered: ", strlen("buffered: ")) == 0 ||
-		    strncmp(lines, "spool: ", strlen("spool: ")) == 0)
+		if (is_warning(lines, size))
 			(void)fprintf(stderr, "clog: %.*s\n", (int)size, lines);
 }
 
