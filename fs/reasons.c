@@ -21,7 +21,7 @@
 #define ADDS "'>' replaces all the settings, so use '>>' to change only some"
 #define NEXT "the log's 'next' has the only offset that can be created"
 #define TRIM "to delete all records below an offset for good, write it to the log's 'first'"
-#define ROTATES "a log needs no rotation: set its 'retention'. For a program that rotates, use spool/ or 'buffered'"
+#define ROTATES "a log needs no rotation: set its 'retention'. For a program that rotates, use 'buffered' or spool/"
 #define LOG_FILES                                                                                                      \
 	"write to 'append' or 'lines', read 'stream', 'follow' or records/N, and set 'retention' or 'compact' with "   \
 	"echo. Keys are in keys/, and queues in readers/NAME/; 'help' explains all files"

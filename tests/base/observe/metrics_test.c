@@ -71,6 +71,7 @@ static void counters_begin_at_zero_and_add_up(void **state)
 		[OBSERVE_ELECTIONS] = "clog_elections_total",
 		[OBSERVE_LEADER_CHANGES] = "clog_leader_changes_total",
 		[OBSERVE_BUFFERED_LOST] = "clog_buffered_lost_total",
+		[OBSERVE_SPOOL_LOST] = "clog_spool_lost_total",
 		[OBSERVE_TURNS] = "clog_turns_total",
 		[OBSERVE_LONG_TURNS] = "clog_long_turns_total",
 		[OBSERVE_LOST_SPANS] = "clog_lost_spans_total",

@@ -110,6 +110,7 @@ RAISING = {
     "`skip`": only_first(SKIP, "early"),
     "`wake`": only_first(WAKE, "early"),
 }
+IN_SPOOL = ("create", "LOG/spool/GRANTS", "x")  # only its owner may open such a file
 ROWS = {
     "see a log or topic in listings, with its ends and settings": Row(
         mount=[("ls", "LOG")], http=get("", f"/v1/logs /v1/topics /v1/queues /v1/dead-letters {L} {T}"),
@@ -118,7 +119,7 @@ ROWS = {
         clog=["log list", "queue list", "topic list", "topic show LOG"]),
     "append": Row(
         mount=[("echo", "LOG/append", "x"), ("echo", "LOG/lines", "x"), ("echo", "LOG/buffered", "x"),
-               ("create", "LOG/due/1h", "x"), ("create", "LOG/once/id", "x")],
+               ("create", "LOG/due/1h", "x"), ("create", "LOG/once/id", "x"), IN_SPOOL],
         http=['POST / {"record":{"value":"eA=="}}', f'POST {L}/records [{{"value":"eA=="}}]', f"POST {L}/lines {{}}"],
         grpc=[("OpenSession", {"key": 7}),
               *(log(method, record=ONE)

@@ -22,7 +22,7 @@ import search_path  # noqa: F401
 import member
 import stubs
 import users
-from access_calls import DEAD_LETTER, DELIVERY, GIVEN, LOG_FLAGS, R, RAISING, ROWS, SET, commit_at
+from access_calls import DEAD_LETTER, DELIVERY, GIVEN, IN_SPOOL, LOG_FLAGS, R, RAISING, ROWS, SET, commit_at
 from cluster import clog
 from kafka_raw import ADDRESS, InitProducerRequest, Raw
 from kafka_tables import ask
@@ -63,7 +63,7 @@ def allows(need, grants):
 def filled(value, words):
     """A call with the words in place of their placeholders."""
     if isinstance(value, str):
-        return words[value] if value in words else re.sub("LOG|RULES", lambda found: words[found[0]], value)
+        return words[value] if value in words else re.sub("LOG|RULES|GRANTS", lambda found: words[found[0]], value)
     if isinstance(value, dict):
         return {key: filled(part, words) for key, part in value.items()}
     return type(value)(filled(part, words) for part in value) if isinstance(value, (list, tuple)) else value
@@ -151,7 +151,8 @@ class Rights(member.MemberTest):
     def setUp(self):
         super().setUp()
         self.member.options = ("--grpc", SERVER, "--http", HTTP, "--kafka", ADDRESS,
-                               "--owner", f"{OWNER}:{GROUP}", "--mode", "0660", "--allow-other")
+                               "--owner", f"{OWNER}:{GROUP}", "--mode", "0660", "--allow-other",
+                               "--spool", self.member.folder + "/spool")
         os.chmod(self.member.folder, 0o755)
         self.member.start()
         self.client = stubs.Client(SERVER)
@@ -303,7 +304,7 @@ class Rights(member.MemberTest):
         """Makes one call, and checks its outcome and its events."""
         allowed = allows(need, grants) or (self.interface == "mount" and "admin" in grants)
         words = self.prepare(row.given)
-        call = filled(call, words | {"RULES": self.rules})
+        call = filled(call, words | {"RULES": self.rules, "GRANTS": grants})
         if allowed and not (allows(need, "read,observe") or row.given == "default"):
             del self.logs[row.given]
         for word, route in ("HELD", "/next"), ("TAKEN", "/take"):
@@ -333,7 +334,8 @@ class Rights(member.MemberTest):
             for call in getattr(row, self.interface.removeprefix("clog_")):
                 far = self.interface == "clog_mount"
                 need = "any right" if far and KNOWN_TO_CLIENTS.fullmatch(" ".join(call)) else NEEDS[to]
-                for grants in () if far and call == ("cat", "acl") else sets:  # it is write-only there
+                # At a client `acl` is write-only, and only a batch from spool/ is refused (spool_outages.py).
+                for grants in () if far and call in (("cat", "acl"), IN_SPOOL) else sets:
                     with self.subTest(to=to, call=call, grants=grants):
                         self.attempt(row, call, need, grants)
 
