@@ -183,7 +183,7 @@ static void print_member(FILE *file, const struct plan *plan, const struct membe
 	if (plan->portable)
 		fprintf(file, "data: %s/data\nmount: %s/mnt\nspool: %s/spool\ntls: \"%s\"\n", name, name, name, name);
 	else
-		fputs("data: /var/lib/clog\nmount: /mnt/clog\nspool: /var/spool/clog/member\n"
+		fputs("data: /var/lib/clog\nmount: /mnt/clog\nspool: " CONFIG_MEMBER_SPOOL "\n"
 		      "allow-other: yes\nmode: 660\ntls: /etc/clog\n",
 		      file);
 	print_address(file, "peer", member, PEER);

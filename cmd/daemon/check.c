@@ -23,7 +23,7 @@ static void give_up(int number)
 	_exit(EXIT_OPTIONS);
 }
 
-static int check(const struct options *options, struct places *places, pid_t asker, struct clog_error *err)
+static int check(struct options *options, struct places *places, pid_t asker, struct clog_error *err)
 {
 	struct tls_context *tls = NULL;
 	int status = preflight_read(options, places, err);

@@ -19,6 +19,8 @@
 
 #include <errno.h>
 #include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
 
 enum { PEER, GRPC, HTTP, KAFKA, PORT_COUNT };
 
@@ -98,8 +100,20 @@ static int check_successor(const struct options *options, pid_t asker, pid_t run
 	return 0;
 }
 
-int preflight_read(const struct options *options, struct places *places, struct clog_error *err)
+/* The files of `clog cluster init` must also work on a machine whose folders were made by hand for 0.7.0. */
+static void drop_unprovided_spool(struct options *options)
 {
+	if (options->spool == NULL || strcmp(options->spool, CONFIG_MEMBER_SPOOL) != 0 ||
+	    access(CONFIG_SPOOLS, F_OK) == 0 || errno != ENOENT)
+		return;
+	observe_event(OBSERVE_WARNING, "spool_unused", OBSERVE_TEXT("spool", options->spool),
+	              OBSERVE_TEXT("advice", "create " CONFIG_SPOOLS " for the user of clogd, and restart"));
+	options->spool = NULL;
+}
+
+int preflight_read(struct options *options, struct places *places, struct clog_error *err)
+{
+	drop_unprovided_spool(options);
 	for (size_t i = 0; i < options->mount_count; i++)
 		fileset_avoid(options->mounts[i]);
 	const int status = tracing_read(options, err);

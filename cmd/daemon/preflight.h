@@ -15,8 +15,9 @@ struct options;
 struct places;
 struct tls_context;
 
-/* The first stage, whose errors mean wrong options: reads the settings for tracing, and checks the folders' layout. */
-int preflight_read(const struct options *options, struct places *places, struct clog_error *err);
+/* The first stage, whose errors mean wrong options: reads the settings for tracing, and checks the folders' layout.
+ * Takes CONFIG_MEMBER_SPOOL out of the options, with a warning, on a machine that has no CONFIG_SPOOLS. */
+int preflight_read(struct options *options, struct places *places, struct clog_error *err);
 /* The second stage: checks the certificates, the data folder, the keys of tokens, the files for tracing, the listeners
  * and the mounts. `asker` is the pid of the clogd to be replaced, or 0 if unknown. Sets *tls if there are certificates;
  * the caller drops that reference, even after an error. Errors come with a message. Blocks. */

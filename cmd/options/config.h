@@ -18,6 +18,10 @@ struct clog_error;
 #define CONFIG_AUDIENCE_SIZE 256         /* bytes of an audience's or issuer's name, its NUL included */
 #define CONFIG_ADDRESS_SIZE 264          /* bytes of HOST:PORT, its NUL included */
 
+/* The spool that `clog cluster init` names, in a folder that an installation provides. */
+#define CONFIG_SPOOLS "/var/spool/clog"
+#define CONFIG_MEMBER_SPOOL CONFIG_SPOOLS "/member"
+
 enum config_switch { CONFIG_UNSET, CONFIG_YES, CONFIG_NO };
 /* As parse_switch; UNSET for any other text. */
 enum config_switch config_switch_of(const char *text);

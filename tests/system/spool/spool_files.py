@@ -306,6 +306,17 @@ class Options(SpoolTest):
                                  ("at least 1MiB", "--spool", "s", "--spool-size", "1000")):
             self.assertIn(reason, self.refusal(*options))
 
+    def test_the_spool_of_cluster_init_is_left_out_where_no_installation_provides_for_it(self):
+        def has_spool_and_warning(preparation):
+            script = f"""mount -t tmpfs none /var/spool; {preparation}
+                "$CLOGD" --data other --mount m --guard no --spool /var/spool/clog/member 2> other.said &
+                until ls m/status 2> /dev/null; do kill -0 $!; done; kill $!; wait $!"""
+            names = self.run_program(["unshare", "--mount", "sh", "-ec", script]).split()
+            return b"spool" in names, b"event=spool_unused" in read(self.member.folder + "/other.said")
+
+        self.assertEqual(has_spool_and_warning(""), (False, True))
+        self.assertEqual(has_spool_and_warning("mkdir /var/spool/clog"), (True, False))
+
     def test_a_mount_without_a_spool_has_no_such_folder(self):
         plain = member.Member("plain")
         self.members.append(plain)
