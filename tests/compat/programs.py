@@ -116,6 +116,15 @@ def as_user(logger, user):
     return ["setpriv", "--reuid", user, "--regid", GROUP if user == GROUP else user, "--groups", GROUP]
 
 
+def java_main(logger, call, jars=()):
+    """Compiles a program that logs to this logger, once for all its starts. Returns the arguments that run it."""
+    class_path = ["-cp", ":".join([".", *jars])]
+    if not os.path.exists(logger.folder + "/Main.class"):
+        source = logger.put("Main.java", JAVA.replace("LOGGER", call))
+        logger.test.run_program(["javac", *class_path, source], cwd=logger.folder)
+    return [*class_path, "Main"]
+
+
 class Rotating:
     """It closes its file and begins another, again and again."""
 
@@ -223,8 +232,7 @@ class Logback(Logger):
         settings = self.settings[0] + self.policy.format(path=self.path)
         self.put("logback.xml", LOGBACK.format(appender=self.appender, settings=settings))
         jars = [f"/usr/share/java/{name}.jar" for name in ("logback-classic", "logback-core", "slf4j-api")]
-        source = self.put("Main.java", JAVA.replace("LOGGER", 'org.slf4j.LoggerFactory.getLogger("shop")'))
-        return ["java", "-cp", ":".join([".", *jars]), source]
+        return ["java", *java_main(self, 'org.slf4j.LoggerFactory.getLogger("shop")', jars)]
 
 
 class LogbackByTime(Rotating, Logback):
@@ -244,8 +252,8 @@ class Java(Logger):
         lines = ["handlers = java.util.logging.FileHandler", *self.settings,
                  *("java.util.logging.FileHandler." + line for line in self.properties())]
         settings = self.put("logging.properties", "\n".join(lines))
-        source = self.put("Main.java", JAVA.replace("LOGGER", "java.util.logging.Logger.getGlobal()"))
-        return ["java", "-Djava.util.logging.config.file=" + settings, source]
+        return ["java", "-Djava.util.logging.config.file=" + settings,
+                *java_main(self, "java.util.logging.Logger.getGlobal()")]
 
 
 class JavaBySize(Rotating, Java):

@@ -23,11 +23,6 @@ from spooled import PASSES
 from wait import until
 
 OPTIONS = ("--allow-other", "--mode", "660", "--owner", "root:" + GROUP)
-USUAL = [programs.Tee, programs.Stdio, programs.Python, programs.PythonByTime, programs.PythonBySize, programs.Pino,
-         programs.Nginx, programs.Winston, programs.Haproxy, programs.Rsyslog, programs.Cron]
-FURTHER = [programs.Logback, programs.LogbackByTime, programs.Java, programs.JavaBySize, programs.Php,
-           programs.Supervisord, programs.SupervisordBySize, programs.Apache, programs.Gunicorn, programs.Redis,
-           programs.Postgres, programs.Mariadb]
 
 
 class Client(member.Member):
@@ -54,7 +49,10 @@ class SpoolTest(LoggersTest):
 
 
 class Recipes(SpoolTest):
-    kinds = by_effort(USUAL, USUAL + FURTHER)
+    """The programs come in groups, each of which an emulated processor can carry."""
+
+    kinds = [programs.Tee, programs.Stdio, programs.Python, programs.PythonByTime, programs.PythonBySize, programs.Pino,
+             programs.Nginx, programs.Winston, programs.Haproxy, programs.Rsyslog, programs.Cron]
     pace_s = by_effort(0.02, 0.1)
 
     def setUp(self):
@@ -157,6 +155,21 @@ class Recipes(SpoolTest):
         self.rotate()
         self.finish_all()
         self.assertNotRegex(self.member.told() + self.far.told(), "event=spool_(lost|repeated|held|failed)")
+
+
+@thorough_only("needs dev/deps loggers")
+class Servers(Recipes):
+    kinds = [programs.Php, programs.Supervisord, programs.SupervisordBySize, programs.Apache, programs.Gunicorn]
+
+
+@thorough_only("needs dev/deps loggers")
+class Java(Recipes):
+    kinds = [programs.Java, programs.JavaBySize, programs.Logback, programs.LogbackByTime]
+
+
+@thorough_only("needs dev/deps loggers")
+class Databases(Recipes):
+    kinds = [programs.Redis, programs.Postgres, programs.Mariadb]
 
 
 @thorough_only("needs logrotate")

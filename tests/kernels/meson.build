@@ -90,7 +90,9 @@ test('ext4_root_linux-5.10', python, args: ['-B', files('../ext4/ext4.py'), clog
   depends: clog, suite: ['linux-5.10', 'kernels', 'slow'], timeout: 600)
 # Real loggers in spool/. From 6.9 on they have passthrough, and stay up through a crash and a stop.
 foreach suite : ['linux-6.1', 'linux-6.12']
-  test('recipes_loggers_' + suite, python, args: ['-B', files('../compat/recipes.py'), clogd, 'Recipes'], depends: clog,
-    suite: [suite, 'kernels', 'slow'], timeout: 600)
+  foreach group, thorough : {'Recipes': '0', 'Servers': '1', 'Java': '1', 'Databases': '1'}
+    test('_'.join(['recipes_loggers', group, suite]), python, args: ['-B', files('../compat/recipes.py'), clogd, group],
+      env: {'CLOG_THOROUGH': thorough}, depends: clog, suite: [suite, 'kernels', 'slow'], timeout: 600)
+  endforeach
 endforeach
 test('kernels_listed', python, args: ['-B', files('listed.py'), listed], suite: 'style')
