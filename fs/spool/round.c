@@ -178,6 +178,18 @@ static struct round_queue *oldest(const struct pass *pass)
 	return found;
 }
 
+/* The queue whose lines a batch takes next, or NULL. A file that was opened again may have several queues, and their
+ * times are out of order if the clock was set back. */
+static struct round_queue *next_to_send(const struct pass *pass)
+{
+	struct round_queue *const found = oldest(pass);
+	for (struct round_queue *queue = pass->round->queues; found != NULL && queue < found; queue++)
+		if (queue->is_sealed && queue->may_send && has_work(queue) &&
+		    strcmp(queue->file->name, found->file->name) == 0)
+			return queue;
+	return found;
+}
+
 /* Takes the lines of the queue's next mark, and sets pass->lines to their number. */
 static struct progress_piece take_mark(struct pass *pass, struct round_queue *queue)
 {
@@ -252,7 +264,7 @@ static int make_batch(struct round *round)
 	progress->batch.loss = progress->loss;
 	progress->loss = (struct progress_loss){0};
 	pass.status = add_loss(round);
-	for (struct round_queue *queue; pass.status == 0 && !pass.is_full && (queue = oldest(&pass)) != NULL;) {
+	for (struct round_queue *queue; pass.status == 0 && !pass.is_full && (queue = next_to_send(&pass)) != NULL;) {
 		const struct progress_piece piece = take_mark(&pass, queue);
 		queue->standing.row.batch_size += (uint32_t)(piece.end - piece.begin);
 		queue->standing.row.batch_lines += (uint32_t)pass.lines;

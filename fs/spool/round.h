@@ -34,6 +34,7 @@ struct round_queue {
 	struct round_extent extent;
 	struct round_standing standing;
 	bool may_send;
+	bool is_sealed;  /* it has no writer */
 	bool is_retired; /* the round removes it */
 	/* Set by the round. */
 	bool has_dropped;

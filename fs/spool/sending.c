@@ -349,6 +349,7 @@ static bool copy_queues(struct spool_log *log, struct round *round)
 		                             .extent = queue->extent,
 		                             .standing = queue->standing,
 		                             .may_send = queue->right == 0,
+		                             .is_sealed = queue->state == QUEUE_SEALED,
 		                             .is_retired = queue->state == QUEUE_RETIRED};
 		copy->standing.row.user = queue->user;
 	}

@@ -149,6 +149,19 @@ static void lines_go_in_the_order_of_the_marks_that_complete_them(void **state)
 	assert_false(round_has_work(&queues[1].extent, &queues[1].standing));
 }
 
+static void a_reopened_file_keeps_its_order_when_the_clock_is_set_back(void **state)
+{
+	(void)state;
+	files[2].name = files[0].name;
+	put_text(0, "a\n", 30);
+	put_text(0, "b\n", 40);
+	queues[0].is_sealed = true;
+	put_text(2, "c\n", 20);
+	put_text(1, "another file\n", 10);
+	run(true, ROUND_BATCH_SIZE);
+	assert_values("another file\na\nb\nc\n");
+}
+
 static void a_retry_has_the_same_times_without_the_marks(void **state)
 {
 	(void)state;
@@ -271,6 +284,7 @@ int main(void)
 	memcpy(seed, &number, sizeof seed);
 	const struct CMUnitTest tests[] = {
 		TEST(lines_go_in_the_order_of_the_marks_that_complete_them),
+		TEST(a_reopened_file_keeps_its_order_when_the_clock_is_set_back),
 		TEST(a_retry_has_the_same_times_without_the_marks),
 		TEST(a_batch_whose_lines_have_changed_is_spoiled),
 		TEST(a_drop_takes_one_users_oldest_lines_and_spares_the_batch),
