@@ -112,8 +112,9 @@ class Harness(harness.Harness):
             user.do("put", "spare", data=user.value())
         for machine in self.members():
             machine.fill(ROOM_SIZE)
-        for size in (10**power for power in range(6, -1, -1)):
-            until(lambda: self.add_ballast(size) == errno.ENOSPC, STUCK_S, "the disks are full")
+        # Each try begins with the largest record, since small ones cannot fill a segment that a trim frees meanwhile.
+        until(lambda: all(self.add_ballast(10**power) == errno.ENOSPC for power in range(6, -1, -1)), STUCK_S,
+              "the disks are full")
         for user in users:
             try:
                 user.insist(lambda: user.do("remove", "spare").outcome == "ok", "a key is removed on a full disk")
