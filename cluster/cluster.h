@@ -86,6 +86,8 @@ struct cluster_host {
 	/* An enum service_condition: SERVICE_STRAY if this member is alone and most of its join list answers as one other
 	 * cluster; SERVICE_CHECKING until the first answers are in; else SERVICE_WELL. NULL: the host does not ask. */
 	unsigned (*stray)(struct cluster_host *host);
+	/* The bytes of memory that the process uses; 0: not known. NULL: the host does not measure them. */
+	uint64_t (*memory_size)(void);
 	/* A random number. */
 	uint64_t (*random)(struct cluster_host *host);
 	uint64_t clock_steady_ms; /* 0: CLUSTER_CLOCK_STEADY_MS; tests have less time */

@@ -244,8 +244,7 @@ static const char *loop_kafka_address(struct cluster_host *host, uint64_t member
 
 static const char *loop_twin(struct cluster_host *host, uint64_t member)
 {
-	const struct transport *transport = of(host)->transport;
-	return transport == NULL ? NULL : transport_twin(transport, member);
+	return of(host)->transport == NULL ? NULL : transport_twin(of(host)->transport, member);
 }
 
 static unsigned loop_stray(struct cluster_host *host)
@@ -456,6 +455,7 @@ int cluster_loop_create(struct cluster_loop **host, struct uv_loop_s *uv_loop,
 	                                   .kafka_address = loop_kafka_address,
 	                                   .twin = loop_twin,
 	                                   .stray = loop_stray,
+	                                   .memory_size = observe_memory_size,
 	                                   .fail = loop_fail,
 	                                   .random = loop_random};
 	loop->loop = uv_loop;

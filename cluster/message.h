@@ -142,6 +142,7 @@ struct message_alive {
 	bool probes;        /* it answers a FORWARD without data; not so in version 0.3.0 and before */
 	bool ids;           /* it knows append ids; not so in version 0.6.0 and before */
 	uint32_t id_window_ms; /* their window by its settings; 0: they are off */
+	uint64_t memory_size, memory_limit; /* as in struct service_member; 0 from version 0.7.0 and before */
 };
 
 struct message {

@@ -136,6 +136,8 @@ struct service_member {
 	/* Its version and the highest level that it understands, as of its last message. Empty and 0: not known. */
 	char version[SERVICE_VERSION_SIZE];
 	unsigned level;
+	uint64_t memory_size;  /* bytes in use; 0: not known, as at a client or of an unreachable or older member */
+	uint64_t memory_limit; /* bytes; 0: it has no limit, or its memory is not known */
 };
 /* Gives up to capacity members, in the configuration's order. Returns how many there are. */
 size_t service_members(struct service *service, struct service_member *members, size_t capacity);

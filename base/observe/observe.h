@@ -168,6 +168,10 @@ enum observe_refusal {
 /* Counts one. */
 void observe_refused_connection(enum observe_listener listener, enum observe_refusal reason);
 
+/* The bytes of memory that this process uses, measured at most once a second: those that count against its limit
+ * (base/pool/ceiling.h), or without a limit its resident bytes that belong to no file. 0: not known. */
+uint64_t observe_memory_size(void);
+
 /* Samples whose values the caller of observe_render knows. */
 struct observe_gauge {
 	const char *name; /* without the prefix "clog_" */

@@ -2,7 +2,9 @@
  * disk. */
 #include "base/observe/metrics.h"
 
+#include "base/clock/clock.h"
 #include "base/parse/parse.h"
+#include "base/pool/ceiling.h"
 
 #include <dirent.h>
 #include <fcntl.h>
@@ -11,6 +13,8 @@
 #include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
+
+#define MEMORY_FRESH_NS 1000000000U /* how long a measurement of the memory is reused */
 
 /* Reads the beginning of a small file. Gives false when it cannot be read. */
 static bool read_file(const char *path, char *text, size_t size)
@@ -57,6 +61,22 @@ static double open_files(void)
 		count++;
 	closedir(folder);
 	return count - 3; /* ".", ".." and the folder itself */
+}
+
+uint64_t observe_memory_size(void)
+{
+	static uint64_t size, due_ns;
+	char text[128];
+	unsigned long long resident_pages, file_pages;
+	const uint64_t now_ns = clock_ns(CLOCK_MONOTONIC);
+	if (now_ns < due_ns)
+		return size;
+	due_ns = now_ns + MEMORY_FRESH_NS;
+	size = ceiling_used();
+	if (size == 0 && read_file("/proc/self/statm", text, sizeof text) &&
+	    sscanf(text, "%*u %llu %llu", &resident_pages, &file_pages) == 2 && file_pages < resident_pages)
+		size = (resident_pages - file_pages) * (uint64_t)sysconf(_SC_PAGESIZE);
+	return size;
 }
 
 size_t process_gauges(struct observe_gauge gauges[PROCESS_GAUGES_MAX])

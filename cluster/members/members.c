@@ -4,6 +4,7 @@
 #include "cluster/state.h"
 
 #include "base/observe/observe.h"
+#include "base/pool/ceiling.h"
 #include "cluster/machine/configuration.h"
 
 #include <errno.h>
@@ -104,6 +105,8 @@ static void tell_self(const struct cluster *cluster, const struct log_tail *tail
 	member->lag = own_lag(cluster, tail, member->match);
 	member->condition = SERVICE_WELL;
 	member->level = SERVICE_LEVEL_MAX;
+	member->memory_size = progress_memory_size(cluster);
+	member->memory_limit = ceiling_limit();
 	memcpy(member->version, CLOG_VERSION, sizeof CLOG_VERSION);
 }
 
@@ -143,6 +146,10 @@ static void tell_other(const struct cluster *cluster, const struct log_tail *tai
 		member->lag = 1;
 	if (member->state == SERVICE_LEADER) /* its last report is merely older than its last entry */
 		member->lag = 0;
+	if (peer != NULL && member->state != SERVICE_UNREACHABLE) {
+		member->memory_size = peer->alive.memory_size;
+		member->memory_limit = peer->alive.memory_limit;
+	}
 }
 
 const char *rpc_address_op(struct service *service, uint64_t member)

@@ -1,6 +1,7 @@
 #include "cluster/state.h"
 
 #include "base/observe/observe.h"
+#include "base/pool/ceiling.h"
 
 #include <string.h>
 #include <sys/param.h>
@@ -267,6 +268,11 @@ static bool saves_vote_slowly(const struct cluster *cluster)
 	return !writer_vote_saved(cluster) && own_disk_ms(cluster) >= CHECK_MS;
 }
 
+uint64_t progress_memory_size(const struct cluster *cluster)
+{
+	return cluster->host->memory_size != NULL ? cluster->host->memory_size() : 0;
+}
+
 /* Sends this member's status to all peers, or only those with news. It uses the saved term, so it need not wait. */
 static void tell_alive(struct cluster *cluster, bool all)
 {
@@ -283,7 +289,9 @@ static void tell_alive(struct cluster *cluster, bool all)
 	                                    .voters = cluster->members.voters,
 	                                    .probes = true,
 	                                    .ids = true,
-	                                    .id_window_ms = settings_id_window_ms(cluster->settings)}};
+	                                    .id_window_ms = settings_id_window_ms(cluster->settings),
+	                                    .memory_size = progress_memory_size(cluster),
+	                                    .memory_limit = ceiling_limit()}};
 	if (cluster->writer.saved.cell.generation < cluster->start)
 		return;
 	for (size_t i = 0; i < members->count; i++) {

@@ -70,6 +70,8 @@ enum service_condition progress_condition(const struct cluster *cluster);
 /* Another member's most serious problem according to its reports, or SERVICE_WELL. `peer` may be NULL. */
 enum service_condition progress_condition_of(const struct cluster *cluster, const struct service_member *member,
                                              const struct peer *peer);
+/* The bytes of memory that this member uses, which each MESSAGE_ALIVE reports; 0: not known. */
+uint64_t progress_memory_size(const struct cluster *cluster);
 /* Whether this member applies entries about as fast as they come. */
 bool progress_keeps_up(const struct cluster *cluster);
 /* Whether to postpone standing for election, because this disk is busy or another voter is saving its vote. */

@@ -304,7 +304,9 @@ static Peer__Alive alive_of(const struct message_alive *alive)
 	                     alive->voters,
 	                     alive->probes,
 	                     alive->ids,
-	                     alive->id_window_ms};
+	                     alive->id_window_ms,
+	                     alive->memory_size,
+	                     alive->memory_limit};
 }
 
 static void fill_body(const struct message *message, Peer__Header *header, union body *body)
@@ -464,11 +466,11 @@ static int take_body(const Peer__Header *header, struct message *message)
 		return 0;
 	case PEER__HEADER__BODY_ALIVE:
 		message->alive = (struct message_alive){
-			header->alive->match,       header->alive->candidate,  header->alive->your_start,
-			header->alive->your_match,  header->alive->time_ns,    header->alive->condition,
-			header->alive->disk_ms,     header->alive->saves_vote, header->alive->deaf,
-			header->alive->voters,      header->alive->probes,     header->alive->ids,
-			header->alive->id_window_ms};
+			header->alive->match,        header->alive->candidate,   header->alive->your_start,
+			header->alive->your_match,   header->alive->time_ns,     header->alive->condition,
+			header->alive->disk_ms,      header->alive->saves_vote,  header->alive->deaf,
+			header->alive->voters,       header->alive->probes,      header->alive->ids,
+			header->alive->id_window_ms, header->alive->memory_size, header->alive->memory_limit};
 		return 0;
 	default:
 		take_raft_body(header, message);

@@ -30,6 +30,15 @@ static const char *name_of(const struct service_member *member)
 	return member != NULL ? member->name : NULL;
 }
 
+/* Writes a number, or null for 0, which stands for "not known" or "none". */
+static void put_or_null(struct json_out *json, const char *key, uint64_t number)
+{
+	if (number != 0)
+		json_out_number(json, key, number);
+	else
+		json_out_null(json, key);
+}
+
 void http_about_members(struct http_request *request)
 {
 	struct service_member members[SERVICE_MEMBERS_MAX];
@@ -49,6 +58,10 @@ void http_about_members(struct http_request *request)
 		json_out_signed(&json, "match", (int64_t)member->match);
 		json_out_signed(&json, "lag", (int64_t)member->lag);
 		json_out_string(&json, "version", member->version[0] != '\0' ? member->version : NULL);
+		if (request->target.memory) {
+			put_or_null(&json, "memory_bytes", member->memory_size);
+			put_or_null(&json, "memory_limit_bytes", member->memory_limit);
+		}
 		json_out_end(&json);
 	}
 	json_out_end(&json);
@@ -85,10 +98,7 @@ void http_about_status(struct http_request *request)
 	json_out_number(&json, "next_offset", log.next_offset);
 	json_out_number(&json, "bytes", log.stream_end - log.stream_begin);
 	json_out_string(&json, "started", started);
-	if (state.level != 0)
-		json_out_number(&json, "level", state.level);
-	else
-		json_out_null(&json, "level");
+	put_or_null(&json, "level", state.level);
 	json_out_string(&json, "level_text", service_level_outlook(request->http->service, outlook));
 	http_answer_json_with(request, 200, NULL, &json, "");
 }

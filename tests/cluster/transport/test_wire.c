@@ -74,7 +74,7 @@ static struct message example(enum message_type type)
 		message.configuration = 42;
 		break;
 	case MESSAGE_ALIVE:
-		message.alive = (struct message_alive){43, true, 44};
+		message.alive = (struct message_alive){43, true, 44, .memory_size = 45};
 		break;
 	}
 	return message;
@@ -148,7 +148,7 @@ static void assert_body_equal(const struct message *a, const struct message *b)
 		SAME(configuration);
 		break;
 	case MESSAGE_ALIVE:
-		SAME(alive.match), SAME(alive.candidate), SAME(alive.time_ns);
+		SAME(alive.match), SAME(alive.candidate), SAME(alive.time_ns), SAME(alive.memory_size);
 		break;
 	default:
 		assert_raft_body_equal(a, b);
