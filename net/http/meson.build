@@ -4,7 +4,8 @@ dashboard = custom_target('dashboard', output: 'dashboard.h', command: [find_pro
   'dashboard/table.js', 'dashboard/columns.js', 'dashboard/change.js', 'dashboard/topic.js', 'dashboard/group.js',
   'dashboard/retention.js', 'dashboard/overview.js', 'dashboard/readers.js', 'dashboard/tail.js', 'dashboard/history.js',
   'dashboard/queues.js', 'dashboard/jobs.js', 'dashboard/reader.js', 'dashboard/record.js', 'dashboard/append.js', 'dashboard/keys.js',
-  'dashboard/locks.js', 'dashboard/letters.js', 'dashboard/letter.js', 'dashboard/latest.js', 'dashboard/login.js', 'dashboard/start.js'))
+  'dashboard/locks.js', 'dashboard/letters.js', 'dashboard/letter.js', 'dashboard/latest.js', 'dashboard/when.js',
+  'dashboard/sources.js', 'dashboard/finder.js', 'dashboard/search.js', 'dashboard/login.js', 'dashboard/start.js'))
 http_lib = static_library('http', dashboard,
   'http.c', 'http_body.c', 'http_head.c', 'http_hint.c', 'http_json.c', 'http_logs.c', 'http_query.c', 'http_refresh.c',
   'http_request.c', 'http_route.c', 'http_saved.c', 'http_target.c', 'http_url.c',

@@ -88,6 +88,13 @@ LIMITS = {
         "`Clog-Key`": "HTTP_ATTRIBUTES_SHOWN_MAX",
         "a consumer's": "HTTP_CONSUMER_S_MAX*1000",
     },
+    "The dashboard": {
+        "matches": "net/http/dashboard/finder.js:MATCHES_MAX",
+        "text to find": "net/http/dashboard/search.js:SEARCH_TEXT_MAX",
+        "a host or file": "net/http/dashboard/finder.js:LABEL_MAX",
+        "lead of": "net/http/dashboard/sources.js:SEARCH_LEAD_MS",
+        "logs checked": "net/http/dashboard/queues.js:QUEUE_LOGS_MAX",
+    },
     "gRPC": {
         "calls at once": "RPC_STREAMS_MAX RPC_CALLS_MAX RPC_CALLS_SURE",
         "message": "FRAMING_SIZE_MAX REQUEST_HEADERS_SIZE_MAX",
@@ -210,7 +217,9 @@ MEMORY = {
 
 def definitions(*patterns):
     """The constants in these files. Of two definitions the first counts: the second is the simulator's."""
-    return dict(reversed(re.findall(r"^#define (\w+) +(.*?)(?:/\*|$)", sources(*patterns).replace("\\\n", " "), re.M)))
+    text = sources(*patterns).replace("\\\n", " ")
+    in_scripts = re.findall(r"^const (\w+) = (\d+);", text, re.M)
+    return dict(reversed(re.findall(r"^#define (\w+) +(.*?)(?:/\*|$)", text, re.M) + in_scripts))
 
 
 DEFINITIONS = definitions(*(f"{folder}/**/*.[ch]" for folder in "base client cluster cmd fs log net service".split()))

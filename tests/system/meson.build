@@ -164,7 +164,9 @@ folders = {
   'monitoring': {
     'alerts': 180,
     'dashboard': 120,
+    'dashboard_problems': 180,
     'dashboard_queues': 240,
+    'dashboard_search': 300,
     'dashboard_views': 180,
     'dashboard_waiting': 120,
     'job_alerts': 120,
@@ -274,6 +276,7 @@ endforeach
 quick = ['first_use', 'lines', 'quorum', 'restart', 'full_disk', 'mount_workers', 'access', 'backup', 'clog_logs', 'grpc_logs',
   'http_curl', 'kafka_clients', 'random_calls', 'mount_mistakes']
 slow = ['refusals', 'kafka_failover', 'dashboard', 'dashboard_queues', 'dashboard_views', 'dashboard_waiting',
+  'dashboard_problems', 'dashboard_search',
   'hostile_peers', 'slow_links', 'memory_full', 'memory_tables', 'handover_state', 'backup_gaps', 'browser',
   'grpc_cpp', 'compaction_disks']
 longest = ['kill_under_load', 'full_disk', 'compaction_disks', 'mount_locks', 'key_outages', 'dashboard', 'backup_gaps',

@@ -11,6 +11,13 @@ function element(tag, properties, ...children) {
   return made;
 }
 
+// Makes these elements the children. Those that stay are not touched, which keeps the focus and a selection.
+function showInOrder(parent, children) {
+  const wanted = new Set(children);
+  for (const child of [...parent.children]) if (!wanted.has(child)) child.remove();
+  children.forEach((made, i) => { if (parent.children[i] !== made) parent.insertBefore(made, parent.children[i] ?? null); });
+}
+
 // Sets the text of a live region only if it differs, because screen readers announce each change.
 function announce(id, text) {
   if (at(id).textContent !== text) at(id).textContent = text;

@@ -23,9 +23,12 @@ const worstLagColumn = () => ({title: 'Worst lag', number: true, key: lagOf,
 const retentionColumn = () => ({title: 'Retention', number: true, text: retentionOf,
   key: ({retention: {seconds, bytes}}) => (BigInt(seconds || 2 ** 64) << 65n) + BigInt(bytes || 2 ** 64)});
 
-// counts gives an item's {failing, paused, dead}, or some of them. none gives the text for an item without any.
-const TROUBLES = ['failing', 'paused', 'dead'];
+// counts gives an item's {failing, paused, dead, unattended}, or some of them. none gives the text for an item without any.
+const TROUBLES = ['failing', 'paused', 'dead', 'unattended'];
+const NO_WORKER = 'no\u00a0worker';
+const troubleWords = (word, number) => word !== 'unattended' ? `${figure(number)}\u00a0${word}`
+  : number > 1 ? `${NO_WORKER} in\u00a0${figure(number)} queues` : NO_WORKER;
 const troubleColumn = (counts, none = () => '–') => ({title: 'Problems', number: true, alarm: true,
   key: item => TROUBLES.reduce((sum, word) => sum + (counts(item)[word] ?? 0), 0),
   text: item => TROUBLES.filter(word => counts(item)[word])
-    .map(word => `${figure(counts(item)[word])}\u00a0${word}`).join(', ') || none(item)});
+    .map(word => troubleWords(word, counts(item)[word])).join(', ') || none(item)});

@@ -114,10 +114,9 @@ async function showOlder() {
 }
 
 function listRecords() {
-  const text = at('text').value;
   clearTimeout(typing);
   setPaused(false);
-  filter = text ? new RegExp(`(${text.replace(/[\\^$.*+?()[\]{}|]/g, '\\$&')})`, 'i') : null;
+  filter = patternOf(at('text').value);
   at('later').hidden = true;
   offerOlder(null);
   at('live').hidden = !since;

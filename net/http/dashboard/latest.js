@@ -22,12 +22,10 @@ async function findLatestOf(log, depth, signal) {
   return {next: log.next_offset, depth, rows};
 }
 
-// Rows that stay are not touched, which keeps the focus and a selection.
 function drawLatest() {
-  const shown = at('latest'), rows = [...latest.values()].flatMap(({rows}) => rows);
+  const rows = [...latest.values()].flatMap(({rows}) => rows);
   const items = rows.sort((a, b) => Date.parse(b.time) - Date.parse(a.time) || b.offset - a.offset).map(row => row.made);
-  for (const child of [...shown.children]) if (!items.includes(child)) child.remove();
-  items.forEach((made, i) => { if (shown.children[i] !== made) shown.insertBefore(made, shown.children[i] ?? null); });
+  showInOrder(at('latest'), items);
 }
 
 // Updates the list. Returns the pause until the next poll, if that must be longer than usual.

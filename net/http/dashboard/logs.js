@@ -1,12 +1,16 @@
-// What the page shows, by its address: the overview, one topic (#topic=orders), or one log (#log=orders@1).
+// What the page shows, by its address: the overview, one topic (#topic=orders), one log (#log=orders@1), or a
+// search (#search=orders).
 const DEFAULT_LOG = 'log';
 let logName = null;    // null: no log is shown
-let topicName = null;  // null: no topic is shown. On the overview both names are null
+let topicName = null;  // null: no topic is shown. On the overview and in a search both names are null
 let ownTopic = null;   // the topic of the log that is shown; null: not known
 
 const inAddress = key => new URLSearchParams(location.hash.slice(1)).get(key) ?? undefined;
 const addressedLog = () => inAddress('log') || (inAddress('offset') === undefined ? null : DEFAULT_LOG);
 const addressedTopic = () => addressedLog() === null && inAddress('topic') || null;
+const addressedView = () => addressedLog() !== null ? 'log' : addressedTopic() !== null ? 'topic'
+  : inAddress('search') !== undefined ? 'search' : 'all';
+const topicOf = log => log.split('@')[0];
 const isLogName = name => name.length <= 255 && /^[\w-][\w.-]*(@[1-9]\d{0,4})?$/.test(name);
 
 // The page's address for a log, and for a record in it.

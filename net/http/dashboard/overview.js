@@ -17,7 +17,8 @@ const logTable = new Table({id: 'logs', thing: 'log', length: 15, order: 1, colu
   retentionColumn(),
   worstLagColumn(),
   {title: 'Slowest reader', text: topic => lagOf(topic) > 0 ? topic.readers.slowest : noReaders(topic)},
-  troubleColumn(topic => ({...topic.readers, dead: letterLogs.get(topic.name)?.dead}),
+  troubleColumn(topic => ({...topic.readers, dead: letterLogs.get(topic.name)?.dead,
+    unattended: unattendedOf(topic.name).length}),
     topic => withholds(topic, 'readers') ? WITHHELD : letterLogs.partial ? 'none visible' : '–'),
 ]});
 
@@ -64,7 +65,7 @@ function watchLogs(signal) {
   listings = [];
   logTable.update([], 'Loading…');
   showTotals([]);
-  if (logName !== null || topicName !== null) return;
+  if (document.body.dataset.view !== 'all') return;
   poll(signal, async limit => {
     const answer = await askJson('/v1/topics', limit), {topics} = answer, first = !listings.length;
     measureTopics(topics);

@@ -6,7 +6,7 @@ const excessWords = ({bytes, offset, due}) =>
 
 const readerTable = new Table({id: 'readers', thing: 'reader', length: 10, order: 2, columns: [
   {title: 'Name', key: reader => reader.name.toLowerCase(), text: reader => reader.name,
-    link: reader => readerAddress(logName, reader.name),
+    link: reader => readerAddress(logName, reader.name), warning: reader => workerWarning(logName, reader.name),
     more: reader => [reader.paused && 'paused', reader.keep && 'keep', reader.excess && excessWords(reader.excess)]
       .filter(Boolean).join(', ')},
   {title: 'Offset', number: true, key: reader => reader.offset, text: reader => String(reader.offset),

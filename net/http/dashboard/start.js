@@ -1,4 +1,4 @@
-// Restarts all polling when the page loads, and whenever the token, topic or log changes.
+// Restarts all polling when the page loads, and whenever the token, topic, log or search changes.
 let life = new AbortController();
 
 function start() {
@@ -10,7 +10,7 @@ function start() {
   showLogin(false);
   logName = addressedLog();
   topicName = addressedTopic();
-  document.body.dataset.view = logName !== null ? 'log' : topicName !== null ? 'topic' : 'all';
+  document.body.dataset.view = addressedView();
   at('log-name').textContent = isLogName(logName ?? topicName ?? '') ? logName ?? topicName : '(invalid name)';
   at('keep').close();
   report('retained', true, '');
@@ -27,19 +27,20 @@ function start() {
   watchTopic(life.signal);
   listRecords();
   openRecord();
+  openSearch();
 }
 
 addEventListener('hashchange', () => {
-  if (addressedLog() === logName && addressedTopic() === topicName) {
+  const view = addressedView(), same = view === document.body.dataset.view && view !== 'search';
+  if (same && addressedLog() === logName && addressedTopic() === topicName) {
     if (topicName !== null) return openGroup();
     openReader();
     return openRecord();
   }
   at('offset').value = at('text').value = at('since').value = since = '';
   start();
-  const all = document.body.dataset.view === 'all';
-  at(all ? 'logs-title' : 'log-name').focus({preventScroll: true});
-  if (!all) scrollTo(0, 0);
+  at({all: 'logs-title', search: 'find-title'}[view] ?? 'log-name').focus({preventScroll: true});
+  if (view !== 'all' && !(view === 'search' && finished)) scrollTo(0, 0);
 });
 addEventListener('pagehide', () => {
   token = at('token').value = '';

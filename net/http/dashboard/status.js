@@ -58,11 +58,25 @@ function cell(row, text, kind, more) {
   }
 }
 
+// A proxy may choose a member of an older version, which refuses the parameter.
+const findMembers = signal => askJson('/v1/members?memory=true', signal).catch(error => {
+  if (error.status !== 400) throw error;
+  return askJson('/v1/members', signal);
+});
+
 // Formats a member's lag. For an unreachable member, the last known lag is only a lower bound.
 function lag(member) {
   if (member.state === 'leader') return '–';
   if (member.state !== 'unreachable') return numberWords.format(member.lag);
-  return member.lag ? 'at least ' + numberWords.format(member.lag) : 'unknown';
+  return member.lag ? `at least ${figure(member.lag)} behind` : 'unknown';
+}
+
+// Settings of memory are in MiB, and so is 'clog status'.
+const mebibytes = bytes => `${figure(Math.ceil(bytes / 2 ** 20))}\u00a0MiB`;
+
+function memoryCell(row, {memory_bytes: used, memory_limit_bytes: limit}) {
+  cell(row, used ? mebibytes(used) : 'unknown', used ? '' : 'quiet',
+    used && (limit ? 'of ' + mebibytes(limit) : 'no limit'));
 }
 
 function showMembers(told, metrics) {
@@ -78,7 +92,8 @@ function showMembers(told, metrics) {
     cell(row, member.state, 'state ' + kinds[member.state], `${role}, version ${member.version ?? 'unknown'}`);
     const silence = away && since && `last seen at ${clock(since)}`;
     cell(row, lag(member), !away && member.lag > 1000 ? 'fair' : '', silence);
-    row.lastChild.classList.add('number');
+    if (away) row.lastChild.colSpan = 2;  // its memory is not known
+    else memoryCell(row, member);
   }
   at('members').replaceWith(body);
 }

@@ -8,8 +8,9 @@ class Table {
   message = '';   // if not empty, shown instead of the count
   total = () => count(this.found.length, this.thing);  // the words for all items that the filter lets through
 
-  // A column is {title, number, alarm, key, text, more, link, act, label}; all from key on are functions of an item. key gives
-  // what it is sorted by, more a remark after the text, link an address. With act the text is a button that calls it;
+  // A column is {title, number, alarm, key, text, more, warning, link, act, label}; all from key on are functions of an item.
+  // key gives what it is sorted by, more a remark after the text, warning one that makes it stand out, link an address.
+  // With act the text is a button that calls it;
   // label gives the full name of that button or link. Numbers sort from the largest down at first. With alarm, any
   // figure but 0 stands out; if alarm is a function, only for the items that it chooses.
   constructor({id, thing, length, columns, order}) {
@@ -79,9 +80,11 @@ class Table {
     this.shown.forEach((item, i) => {
       const {cells} = this.body.rows[i] ?? this.addRow();
       this.columns.forEach((column, j) => {
-        const [main, more] = cells[j].children, text = column.text(item), remark = column.more?.(item);
+        const [main, more] = cells[j].children, text = column.text(item), warning = column.warning?.(item);
+        const remark = [warning, column.more?.(item)].filter(Boolean).join(', ');
         put(main, text);
         put(more, remark ? ' ' + remark : '');
+        more.className = warning ? 'soft fair' : 'soft';
         const quiet = !column.link && ['0', '–', '?', 'none', 'unlimited', 'withheld', 'none visible'].includes(text);
         const alarm = column.alarm === true || column.alarm?.(item);
         main.className = quiet ? 'quiet' : alarm ? 'fair' : '';
@@ -105,7 +108,6 @@ class Table {
       made.append(document.createElement(column.link ? 'a' : column.act ? 'button' : 'span'),
         document.createElement('span'));
       if (column.act) made.firstChild.addEventListener('click', () => column.act(this.shown[row.sectionRowIndex]));
-      made.lastChild.className = 'soft';
     }
     return row;
   }

@@ -44,10 +44,13 @@ function rowOf({offset, time, key, value, headers}) {
 // Styles a word such as "null", so that it is not mistaken for a record's content.
 const aside = word => element('i', {className: 'soft'}, word);
 
+// What finds a text in any letter case; null for no text.
+const patternOf = text => text ? new RegExp(`(${text.replace(/[\\^$.*+?()[\]{}|]/g, '\\$&')})`, 'i') : null;
+
 // A text as strings and elements, with the filter's matches marked.
-function marked(text) {
+function marked(text, pattern = filter) {
   const mark = part => element('mark', {}, part);
-  return filter ? text.split(filter).map((part, i) => i % 2 ? mark(part) : part) : [text];
+  return pattern ? text.split(pattern).map((part, i) => i % 2 ? mark(part) : part) : [text];
 }
 
 // A row of the list. On a topic's page, `log` is the record's partition.

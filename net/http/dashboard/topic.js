@@ -17,7 +17,8 @@ const groupTable = new Table({id: 'groups', thing: 'group', length: 10, order: 1
   figureColumn('Total lag', 'lag'),
   {title: 'State', key: groupState, text: groupState},
   {title: 'Members', number: true, key: group => group.member_count || group.workers || 0, text: groupSize},
-  troubleColumn(group => group),
+  troubleColumn(group => ({...group,
+    unattended: unattendedOf(topicName).filter(({reader}) => reader === group.name).length})),
 ]});
 
 const partitionTable = new Table({id: 'partitions', thing: 'partition', length: 12, order: 0, columns: [

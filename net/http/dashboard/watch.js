@@ -80,7 +80,7 @@ async function look(signal) {
   const now = await askJson('/v1/status', signal);
   const [log, ...rest] = await Promise.all([
     logFigures(signal),
-    askJson('/v1/members', signal),
+    findMembers(signal),
     ask('/metrics', signal).then(answer => answer.text()).catch(() => ''),
     findSamples(signal),
   ]);
