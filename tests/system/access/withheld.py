@@ -180,17 +180,18 @@ class Interfaces(Furnished):
         page.browser = Browser()
         self.addCleanup(page.browser.close)
         page.browser.open(f"http://{self.host}:7480/ui")
-        known, partly = ["3", "billing", "–"], ["3", "billing", "none visible"]
+        known, partly = ["3", "billing", "no\xa0worker"], ["3", "billing", "none visible"]
         for user, total, readers, tiles in (("admin", "4 logs", known, ["4", "3"]),
                                             ("monitor", "1 log; others are withheld", partly, ["1 visible", "≥\xa03"]),
-                                            ("reader", "1 log; others are withheld", partly, []),
+                                            ("reader", "1 log; others are withheld", known, []),
                                             ("producer", "1 log; others are withheld", ["withheld"] * 3, []),
                                             ("shipper", "4 logs", ["withheld"] * 3, [])):
             page.browser.run("sessionStorage.setItem('clog-token', arguments[0])", self.tokens[user])
             page.browser.call("POST", "/refresh", {})
             page.shows("#health", "voter unreachable" if tiles else "limited access")
             self.assertEqual(page.shows("#logs-count", total), total)
-            self.assertEqual(next(row[-3:] for row in page.rows("#logs tbody") if row[0] in ("log", "orders")), readers)
+            until(lambda: next(row[-3:] for row in page.rows("#logs tbody") if row[0] in ("log", "orders")) == readers,
+                  30, f"{user} sees {readers}")
             self.assertEqual(page.browser.run("return ['#all-logs', '#all-lag'].map(id => document.querySelector(id))"
                                               ".filter(tile => tile.checkVisibility())"
                                               ".map(tile => tile.closest('dd').innerText)"), tiles)

@@ -52,6 +52,19 @@ class Queues(DashboardTest):
         self.http.ask("POST", mail + "/take?lease=600")
         self.has_problems({"paused": "1\u00a0paused"})
 
+    def test_dead_letters_need_no_worker(self):
+        self.http.create_log("failed")
+        mail = self.create("mail", delivery="attempts=5 dead_letter=failed")
+        for redrive in (True, False):
+            receipt = self.http.ask("POST", mail + "/take?lease=600").headers["Clog-Receipt"]
+            self.http.post(f"{mail}/fail?receipt={receipt}", '{"final":true}', "application/json")
+            until(lambda: self.http.get(mail).json["dead"] == 1, what="the job is a dead letter")
+            if redrive:
+                self.assertEqual(self.http.post(mail + "/redrive", "{}", "application/json").status, 200)
+        self.create("other")
+        self.open(self.member)
+        self.has_problems({"other": NO_WORKER, "failed dead\u00a0letters": "1\u00a0dead"})
+
     def test_queues_beyond_the_tables_page_are_counted_a_few_at_a_time(self):
         shown, total = 10, 10 + 2 * QUEUE_LOGS_MAX + 1
         for n in range(total):

@@ -45,7 +45,9 @@ class Search(DashboardTest):
     def add_member(self, number, *more):
         keys = self.enterContext(tempfile.TemporaryDirectory(prefix="clog-keys."))
         self.key = jwt.Key(keys + "/private", keys + "/first.pem")
-        return super().add_member(number, "--jwt-keys", keys, *more)
+        one = super().add_member(number, "--jwt-keys", keys, *more)
+        one.options += ("--spool", one.folder + "/spool")
+        return one
 
     def setUp(self):
         super().setUp()
