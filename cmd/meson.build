@@ -36,6 +36,8 @@ clog_commands_lib = static_library('clog_commands', 'append/append_lines.c', 'ap
   'tool/numbers.c', 'tool/output.c', 'tool/ranges.c', 'tool/reader.c', 'tool/record_text.c', 'tool/refuse.c', 'tool/remote.c', 'tool/report.c', 'tool/settings.c', 'tool/suggest.c', 'tool/syntax.c', 'tool/target.c', 'tool/target_file.c', 'tool/nearby.c',
   'mount/fstab.c', 'mount/fstab_origin.c', 'mount/mount_metrics.c', 'mount/mount_options.c', 'mount/mount_wait.c',
   'commands/local_spools.c',
+  'search/choice.c', 'search/label.c', 'search/lanes.c', 'search/merge.c', 'search/search.c', 'search/selection.c',
+  'search/sorter.c',
   'commands/clog_reader.c', 'commands/log_list.c', 'commands/reader_list.c', 'commands/reader_notes.c', 'queue/redrive.c',
   'commands/clog_queue.c', 'queue/queue_setup.c',
   'commands/clog_key.c', 'commands/key_text.c', 'commands/compaction.c',

@@ -83,6 +83,7 @@ static const struct file_ops ops_follow = {
 	.asks = follow_asks, .open = follow_open, .read = read_follow, .poll = follow_poll};
 static const struct file_ops ops_part = {
 	.attr = tree_part_attr, .file_attr = parts_attr_for_read, .open = parts_open, .read = parts_read};
+static const struct file_ops ops_period = {.attr = period_attr, .open = period_open, .read = period_read};
 static const struct file_ops ops_record = {.name = name_record,
                                            .attr = records_attr,
                                            .xattr = records_xattr,
@@ -349,6 +350,7 @@ const struct file_ops *const file_table[OPS_COUNT] = {
 	[OPS_RECORDS] = &ops_records,
 	[OPS_PARTS] = &ops_parts,
 	[OPS_SINCE] = &ops_since,
+	[OPS_PERIOD] = &ops_period,
 	[OPS_DUE] = &ops_due,
 	[OPS_READERS] = &ops_readers,
 	[OPS_CLUSTER] = &ops_cluster,

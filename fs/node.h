@@ -107,9 +107,10 @@ enum node_kind {
 	NODE_SPOOL,
 	NODE_SPOOL_FILE, /* number: that of its name (spool/names.c) */
 	NODE_SPOOL_STATUS,
+	NODE_PERIOD, /* since/FROM..UNTIL; number: as of append, and files/period.c knows what it stands for */
 	NODE_KIND_LIMIT,
 };
-_Static_assert(NODE_COMPRESSION == 56 && NODE_SPOOL_STATUS == 78,
+_Static_assert(NODE_COMPRESSION == 56 && NODE_PERIOD == 79,
                "other versions use these numbers: add new ones at the end");
 
 #define NODE_KIND_BITS 6
@@ -124,6 +125,7 @@ enum node_ops {
 	OPS_RECORDS,
 	OPS_PARTS,
 	OPS_SINCE,
+	OPS_PERIOD,
 	OPS_DUE,
 	OPS_ONCE,
 	OPS_READERS,

@@ -16,6 +16,7 @@
 #include "fs/core/wait.h"
 #include "fs/explain.h"
 #include "fs/files/files.h"
+#include "fs/files/period.h"
 #include "fs/files/stream_cache.h"
 #include "fs/fs.h"
 #include "fs/late.h"
@@ -161,6 +162,7 @@ struct fs {
 	uint32_t stream_count;
 	uint64_t streams_since; /* caller_ticks_now when the mount was taken from a version without them; else 0 */
 
+	struct period periods[PERIODS_MAX];
 	struct parts_table **parts; /* by the log's slot; NULL until a part is asked for */
 	bool parts_resumed;         /* the request at hand has waited for a border */
 	struct mapped *mapped;      /* NULL until a file is noted there */
@@ -432,7 +434,7 @@ struct settle {
 	size_t size;
 	off_t position;
 	struct fuse_file_info file;
-	uint64_t time_ns;
+	uint64_t time_ns, until_ns, inode; /* of a name in since/ */
 	const char *name; /* of a lookup; only settle_fresh keeps it */
 	enum service_freshness freshness; /* the outcome, which settle_fresh gives to again() */
 };

@@ -30,6 +30,7 @@ uint64_t tree_number(struct fs *fs, enum node_kind kind)
 	case NODE_DUE_FILE:
 	case NODE_ONCE_FILE:
 	case NODE_KEY:
+	case NODE_PERIOD:
 		/* Give each lookup a fresh node, because the kernel allows only one write at a time per node. */
 		return fs->keep.head->lookups = (fs->keep.head->lookups + 1) & NODE_NUMBER_MAX;
 	case NODE_LEADER:

@@ -253,6 +253,9 @@ static int place(struct remote *remote, struct words *words, const struct servic
 		command->offset = remote_log(remote).next_offset;
 	if (words->place == AT_TIME && remote_seek(remote, words->since_ns, &command->offset, err) != CLOG_OK)
 		return CLOG_FAILED;
+	const struct service_log log = remote_log(remote);
+	if (words->place == AT_TIME)
+		remote_warn_of_cut(&log, false, words->since_ns, command->offset);
 	const uint64_t asked = command->offset;
 	const int status = change(remote, words, reader, err);
 	const uint64_t first = remote_log(remote).first_offset, was = reader->offset > first ? reader->offset : first;

@@ -21,6 +21,10 @@ size_t escape_text(const char *text, size_t size, bool last, char *to, size_t *u
 	char *end = to;
 	size_t at = 0;
 	while (at < size) {
+		if (bytes[at] >= ' ' && bytes[at] <= '~') { /* most text is plain ASCII */
+			*end++ = text[at++];
+			continue;
+		}
 		uint32_t character = 0;
 		const size_t left = size - at, length = parse_utf8(bytes + at, left, &character);
 		if (!last && (length == 0 ? left < SERVICE_CHARACTER_SIZE_MAX : character == '\r' && left == 1))

@@ -92,13 +92,21 @@ bool output_errors_are_for_people(void)
 	return is_for_people(isatty(STDERR_FILENO) == 1);
 }
 
+static bool trusts;
+
+void output_trust(void)
+{
+	trusts = true;
+}
+
 /* Writes the buffer. Unless `all` is true, the beginning of a character that is bound for a terminal stays in it. */
 static int drain(bool all, struct clog_error *err)
 {
 	static char escaped[ESCAPE_GROWTH_MAX * BUFFER_SIZE];
 	size_t used = buffered;
-	const int status = is_terminal() ? write_all(escaped, escape_text(buffer, buffered, all, escaped, &used), err)
-	                                 : write_all(buffer, buffered, err);
+	const int status = is_terminal() && !trusts
+	                           ? write_all(escaped, escape_text(buffer, buffered, all, escaped, &used), err)
+	                           : write_all(buffer, buffered, err);
 	buffered -= used;
 	memmove(buffer, buffer + used, buffered);
 	return status;

@@ -12,14 +12,13 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-static int write_json(const struct service_read *read, bool as_text, struct clog_error *err)
+static int write_json(const char *log, struct service_record record, const void *data, bool as_text,
+                      struct clog_error *err)
 {
 	static bool warned;
 	const enum record_json_form form = as_text ? RECORD_JSON_TEXT : RECORD_JSON_UTF8;
-	struct service_record record = read->record;
 	struct record_json_output line;
-	record.size = read->data_size;
-	const int rc = record_json_write(form, &record, read->data, "", "\n", &line);
+	const int rc = record_json_write_of(form, log, &record, data, &line);
 	if (rc == -EBADMSG)
 		clog_error_set(err, rc, "record %" PRIu64 " has a malformed key or headers", record.offset);
 	else if (rc != 0)
@@ -39,18 +38,27 @@ static int write_json(const struct service_read *read, bool as_text, struct clog
 	return status;
 }
 
-int record_text_write(enum record_text text, const struct service_read *read, struct clog_error *err)
+int record_text_write_of(enum record_text text, const char *log, const struct service_record *record, const void *data,
+                         struct clog_error *err)
 {
-	const char *const data = read->data;
 	if (text == RECORD_TEXT_JSON || text == RECORD_TEXT_JSON_TEXT)
-		return write_json(read, text == RECORD_TEXT_JSON_TEXT, err);
-	const size_t size = read->data_size + read->record.newline;
+		return write_json(log, *record, data, text == RECORD_TEXT_JSON_TEXT, err);
+	const size_t size = record->size + record->newline;
 	int status = CLOG_OK;
 	if (text == RECORD_TEXT_OFFSETS)
-		status = output_print(err, "%" PRIu64 "\t", read->record.offset);
+		status = output_print(err, "%s%s%" PRIu64 "\t", log != NULL ? log : "", log != NULL ? "\t" : "",
+		                      record->offset);
 	if (status == CLOG_OK)
 		status = output_write(data, size, err);
-	if (status == CLOG_OK && text == RECORD_TEXT_OFFSETS && (size == 0 || data[size - 1] != '\n'))
+	if (status == CLOG_OK && (text == RECORD_TEXT_OFFSETS || log != NULL) &&
+	    (size == 0 || ((const char *)data)[size - 1] != '\n'))
 		status = output_write("\n", 1, err);
 	return status;
+}
+
+int record_text_write(enum record_text text, const struct service_read *read, struct clog_error *err)
+{
+	struct service_record record = read->record;
+	record.size = read->data_size;
+	return record_text_write_of(text, NULL, &record, read->data, err);
 }

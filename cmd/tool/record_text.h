@@ -4,6 +4,7 @@
 
 struct clog_error;
 struct service_read;
+struct service_record;
 
 enum record_text {
 	RECORD_TEXT_BYTES,   /* joined, as in the file `stream` */
@@ -14,5 +15,9 @@ enum record_text {
 
 /* Writes a record that was read, by output_write. Returns its status. */
 int record_text_write(enum record_text text, const struct service_read *read, struct clog_error *err);
+/* The same for a record of one of several logs, unless `log` is NULL. JSON then has the field "log", the log and a tab
+ * come before an offset, and every record ends with a newline. */
+int record_text_write_of(enum record_text text, const char *log, const struct service_record *record, const void *data,
+                         struct clog_error *err);
 
 #endif

@@ -284,6 +284,20 @@ struct service_log remote_log(const struct remote *remote)
 	return service_log(remote->service, remote->log, &log) == 0 ? log : (struct service_log){0};
 }
 
+bool remote_may_reach_leader(const struct remote *remote, const struct target *target)
+{
+	struct service_state state;
+	service_state(remote->service, &state);
+	return state.leader != 0 || strchr(target->servers, ',') != NULL; /* the first to answer may be cut off */
+}
+
+uint64_t remote_end(struct remote *remote, const struct target *target)
+{
+	struct service_command command = {.kind = SERVICE_END, .log = remote->log};
+	const bool is_told = remote_may_reach_leader(remote, target) && remote_command(remote, &command) == 0;
+	return is_told ? command.next_offset : remote_log(remote).next_offset;
+}
+
 bool remote_withholds_log(struct remote *remote)
 {
 	uv_update_time(&remote->loop);

@@ -85,7 +85,11 @@ int remote_change_key(struct remote *remote, struct service_key_change *change);
 int remote_find_log(struct remote *remote, const char *name, uint32_t *id, struct clog_error *err);
 /* The target's log as the first client knows it; all zero once it is removed. */
 struct service_log remote_log(const struct remote *remote);
-/* Whether the server withholds that, so that it is all zero, too. It may have to ask an older server. */
+/* Whether a question for the leader is worth the wait: the server knows one, or the target has other servers. */
+bool remote_may_reach_leader(const struct remote *remote, const struct target *target);
+/* The offset at which the target's log ends: by the leader or, without one, as far as the server knows. */
+uint64_t remote_end(struct remote *remote, const struct target *target);
+/* Whether the server withholds the target's log, so that it is all zero, too. It may have to ask an older server. */
 bool remote_withholds_log(struct remote *remote);
 /* Fails with the server's denial if so, for a command that would take the log for empty. Else CLOG_OK. */
 int remote_check_log(struct remote *remote, struct clog_error *err);
@@ -100,6 +104,9 @@ int remote_list(struct remote *remote, struct clog_error *err);
 int remote_reader(struct remote *remote, const char *name, struct service_reader *reader, struct clog_error *err);
 /* Likewise gives the offset of the log's first record at or after a time, or its end. */
 int remote_seek(struct remote *remote, uint64_t time_ns, uint64_t *offset, struct clog_error *err);
+
+/* Warns on stderr if a trim may have cut a range that begins at since_ns; `offset` is what a seek has found. */
+void remote_warn_of_cut(const struct service_log *log, bool kept, uint64_t since_ns, uint64_t offset);
 
 /* Sets a sentence for a call that failed: what became of it ("nothing was appended"), why, and what the server said.
  * Returns CLOG_FAILED. */

@@ -1,4 +1,4 @@
-/* The sentences for requests that have failed. */
+/* The sentences for requests that have failed, or whose answer may be incomplete. */
 #include "cmd/tool/remote.h"
 
 #include "base/error/error.h"
@@ -6,6 +6,8 @@
 #include "cmd/tool/clog.h"
 
 #include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
 #include <string.h>
 
 const char *remote_meaning(int status)
@@ -78,6 +80,16 @@ int remote_fail(const struct remote *remote, int status, const char *what, struc
 	else if (err->refusal == refusal_of(cause->code)->refusal && status != -EHOSTUNREACH)
 		err->refusal = REFUSAL_NONE; /* the advice for an errno's usual cause suits only some commands */
 	return CLOG_FAILED;
+}
+
+void remote_warn_of_cut(const struct service_log *log, bool kept, uint64_t since_ns, uint64_t offset)
+{
+	if (service_log_may_lack(log, kept, since_ns, offset))
+		fprintf(stderr,
+		        "clog: the range may be incomplete: the records of '%s' before offset %" PRIu64 " were %s\n",
+		        log->name, kept ? service_log_start(log) : log->first_offset,
+		        !kept && log->compacted > 0 ? "compacted; 'clog read --kept' also shows those that remain"
+		                                    : "trimmed");
 }
 
 int remote_explain_as(struct remote *remote, const struct service_command *command, int status, const char *what,

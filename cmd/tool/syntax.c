@@ -95,19 +95,20 @@ static int count_spare(enum syntax_command command, int argc, char *argv[])
 	return count - (command == COMMAND_LOG ? 2 : 1);
 }
 
-/* The last value of an option counts. A wrapper may rely on that, so scripts hear only of a reader or command that is
- * lost. */
+/* The last value of an option counts. A wrapper may rely on that, so scripts hear only of a reader, a command or logs
+ * that are lost. */
 static void warn_of_repeat(int option)
 {
 	struct clog_error warning;
 	const char *const before = values[option];
 	values[option] = optarg;
 	if (before == NULL || optarg == NULL || strcmp(before, optarg) == 0 || options[option].name[0] == '\0' ||
-	    option == OPTION_APPEND_HEADER || option == OPTION_CERT_HOST)
+	    option == OPTION_APPEND_HEADER || option == OPTION_CERT_HOST || option == OPTION_READ_WHERE)
 		return;
 	clog_error_set(&warning, 0, "warning: only the last --%s counts, so '%.200s' is ignored", options[option].name,
 	               before);
-	if (option == OPTION_READ_READER || option == OPTION_READ_EXEC || output_errors_are_for_people())
+	if (option == OPTION_READ_READER || option == OPTION_READ_EXEC || option == OPTION_READ_MERGE ||
+	    output_errors_are_for_people())
 		clog_say(&warning);
 }
 

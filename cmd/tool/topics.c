@@ -113,7 +113,7 @@ static uint64_t ask_number(struct remote *remote, struct service_topic_request r
 void topics_hint(struct remote *remote, const struct target *target, enum topics_use use)
 {
 	static const char *const wholes[] = {
-		[TOPICS_READ] = "kcat -C -t",         [TOPICS_STATUS] = "clog topic show",
+		[TOPICS_READ] = "clog read --merge",  [TOPICS_STATUS] = "clog topic show",
 		[TOPICS_READERS] = "clog group list", [TOPICS_CHANGE_READER] = "clog group",
 		[TOPICS_TRIM] = "clog topic trim",    [TOPICS_RETAIN] = "clog topic retain",
 		[TOPICS_REMOVE] = "clog topic remove"};

@@ -17,7 +17,7 @@ const char help_of_mount[] =
 	"  records/N     the record at offset N\n"
 	"  stream        all records, concatenated; for grep, less and tail -f\n"
 	"  follow *      reading blocks until new records arrive\n"
-	"  since/WHEN *  the stream starting at a point in time, such as since/1h\n"
+	"  since/WHEN *  the stream from a time on, such as since/1h, or between two: since/14:00..14:05\n"
 	"  parts/        the stream as rotated files, for log shippers\n"
 	"  first         the offset of the oldest record; write an offset to trim the log\n"
 	"  next          the offset that the next record will get\n"

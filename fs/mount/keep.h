@@ -172,6 +172,15 @@ struct keep_spool {
 };
 FORMAT(keep_spool, 24, AT(request, 0) && AT(begin, 8) && AT(backing, 16));
 
+/* A file since/FROM..UNTIL. */
+struct keep_period {
+	uint64_t stream; /* the node of since/FROM, which has the log and the position of the first byte */
+	uint64_t size;
+	uint64_t inode;
+	uint64_t time_ns; /* its mtime */
+};
+FORMAT(keep_period, 32, AT(stream, 0) && AT(size, 8) && AT(inode, 16) && AT(time_ns, 24));
+
 /* The slot of an open file. The file handle that the kernel knows is derived from the slot's index. */
 struct keep_file {
 	uint32_t type; /* enum handle_kind; 0: the slot is free, or `dirty` has a tag such as KEEP_STREAM */
@@ -203,6 +212,7 @@ struct keep_file {
 		struct keep_lock lock;
 		struct keep_key key;
 		struct keep_spool spool;
+		struct keep_period period;
 		char lock_key[sizeof(struct acknowledgement)];
 	};
 };

@@ -87,5 +87,8 @@ struct record_json_output {
  * attributes are malformed, -ENOMEM: the output is all zeros. */
 int record_json_write(enum record_json_form form, const struct service_record *record, const void *data,
                       const char *before, const char *after, struct record_json_output *output);
+/* The same as one line, which begins with the field "log" unless that is NULL. */
+int record_json_write_of(enum record_json_form form, const char *log, const struct service_record *record,
+                         const void *data, struct record_json_output *output);
 
 #endif

@@ -70,8 +70,8 @@ static void put_attributes(struct json_out *json, const struct service_attribute
 		json_out_bool(json, "newline", true);
 }
 
-int record_json_write(enum record_json_form form, const struct service_record *record, const void *data,
-                      const char *before, const char *after, struct record_json_output *output)
+static int write_record(enum record_json_form form, const char *log, const struct service_record *record,
+                        const void *data, const char *before, const char *after, struct record_json_output *output)
 {
 	struct service_attributes attributes;
 	*output = (struct record_json_output){0};
@@ -83,6 +83,8 @@ int record_json_write(enum record_json_form form, const struct service_record *r
 	json_out_reserve(&json, FRAME_SIZE + base64_size((size_t)record->size + record->attributes.size));
 	json_out_raw(&json, before);
 	json_out_object(&json, NULL);
+	if (log != NULL)
+		json_out_string(&json, "log", log);
 	if (!book)
 		json_out_number(&json, "offset", record->offset);
 	const bool base64 = put_bytes(&json, "value", "text", as_text, value);
@@ -94,4 +96,16 @@ int record_json_write(enum record_json_form form, const struct service_record *r
 	output->text = json_out_finish(&json, after, &output->size);
 	output->base64 = base64 && output->text != NULL;
 	return output->text != NULL ? 0 : -ENOMEM;
+}
+
+int record_json_write(enum record_json_form form, const struct service_record *record, const void *data,
+                      const char *before, const char *after, struct record_json_output *output)
+{
+	return write_record(form, NULL, record, data, before, after, output);
+}
+
+int record_json_write_of(enum record_json_form form, const char *log, const struct service_record *record,
+                         const void *data, struct record_json_output *output)
+{
+	return write_record(form, log, record, data, "", "\n", output);
 }
