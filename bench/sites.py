@@ -23,6 +23,7 @@ class Site:
         self.members: list[Any] = []
         self.alone: Any = None
         self.queues: dict[int, Any] = {}
+        self.queries: dict[str, str] = {}
         self.device = self.net = ""
         self.remark = ""  # A measurement may leave one, to be printed beside its figure.
         self.missed = False  # It may also declare the goal missed, whatever the figure.

@@ -29,6 +29,7 @@ import neighbours
 import network
 import peers
 import queues
+import searches
 import seen
 import spools
 import waiting
@@ -44,6 +45,8 @@ GOALS = {
     "spool-committed": "≥ 6", "spool-beside": "≥ 0.5",
     "net20-far": "≤ 1.2",
     "read-awk": "≥ 2",
+    "merge-order": "≤ 100", "merge-10": "≥ 0.5", "merge-range": "≤ 2",
+    "merge-1000": "≤ 256", "merge-1000-written": "≤ 256",
     "ext4-mount-1": "≥ 2.5", "ext4-mount-64": "≥ 4",
     "mount-1": "≥ 1.3", "mount-64": "≥ 3",
     "grpc-1": "≥ 1.15", "grpc-64": "≥ 3.5", "http-64": "≥ 2",
@@ -382,6 +385,7 @@ def rows() -> Iterator[Row]:
     yield from ids.rows()
     yield from loggers.rows()
     yield from spools.rows()
+    yield from searches.rows()
     yield from locks.rows()
     yield from key_files.rows()
     yield from queues.rows()

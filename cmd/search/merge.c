@@ -103,13 +103,14 @@ int merge_handle(struct merge *merge, struct merge_source *source, int error)
 	char what[SERVICE_LOG_NAME_SIZE + 64];
 	if (error == -EIDRM && is_denied(merge, source))
 		error = -EACCES;
-	if (error == -EACCES && !source->is_named) {
+	if (error == -EACCES && !source->is_named && !source->was_readable) {
 		source->is_over = merge->has_withheld = true;
 		return CLOG_OK;
 	}
-	if (error == -EIDRM) {
+	if (error == -EIDRM || (error == -EACCES && !source->is_named)) {
 		source->is_over = merge->has_lost = true;
-		clog_error_set(&cause, error, "the log '%s' was removed while it was being read", source->name);
+		clog_error_set(&cause, error, "the log '%s' %s", source->name,
+		               error == -EIDRM ? "was removed while it was being read" : "may no longer be read");
 		return report(merge, &cause);
 	}
 	if (error == -EIO)
@@ -156,6 +157,7 @@ static int seek_together(struct merge *merge, struct merge_source **sources, siz
 			has_paused = !sources[i]->is_over;
 		}
 		sources[i]->seeks = rc != 0;
+		sources[i]->was_readable = sources[i]->was_readable || rc == 0;
 	}
 	return status;
 }

@@ -14,6 +14,7 @@ struct merge_source {
 	char name[SERVICE_LOG_NAME_SIZE];
 	bool is_named; /* otherwise only a pattern has chosen it, and it is no error if it may not be read */
 	bool is_over;  /* it was removed or may not be read, so the merge ignores it */
+	bool was_readable;
 	/* For merge_seek. */
 	bool seeks;
 	uint64_t seek_ns, sought;
@@ -31,7 +32,7 @@ struct merge {
 	struct merge_source *sources[SERVICE_LOG_SLOTS];
 	size_t count;
 	/* For the caller to read. */
-	bool has_lost;     /* records were trimmed, or a log was removed, before they could be read */
+	bool has_lost;     /* records were trimmed, or a log was removed or withheld, after the merge began */
 	bool has_withheld; /* a pattern has chosen a log that may not be read */
 	/* Private. */
 	struct lanes lanes;

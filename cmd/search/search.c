@@ -129,6 +129,7 @@ static int seek_all(struct searching *s, size_t first, uint64_t time_ns)
 	return merge_seek(&s->merge);
 }
 
+/* Call it after the seeks for the range. One without --since starts at the first record, and is cut only if it is empty. */
 static void warn_of_cuts(const struct searching *s)
 {
 	const struct selection *const selection = s->selection;
@@ -136,7 +137,7 @@ static void warn_of_cuts(const struct searching *s)
 	for (size_t i = 0; i < s->merge.count; i++) {
 		const struct merge_source *const source = s->merge.sources[i];
 		const struct lane *const lane = &source->lane;
-		const bool has_range = selection->has_since || (selection->has_until && lane->end <= lane->offset);
+		const bool has_range = selection->has_since || (selection->has_until && source->sought <= lane->offset);
 		struct service_log log;
 		if (!source->is_over && has_range && service_log(s->remote.service, lane->log, &log) == 0 &&
 		    service_log_may_lack(&log, lane->kept, selection->since_ns, lane->offset) &&
@@ -157,12 +158,10 @@ static int find_ranges(struct searching *s)
 		struct merge_source *const source = s->merge.sources[i];
 		source->lane.offset = source->start = source->sought;
 	}
-	if (selection->has_until && !selection->written) {
-		if (seek_all(s, 0, selection->until_ns + (selection->until_ns < UINT64_MAX)) != CLOG_OK)
-			return CLOG_FAILED;
-		for (size_t i = 0; i < s->merge.count; i++)
-			s->merge.sources[i]->lane.end = MIN(s->merge.sources[i]->lane.end, s->merge.sources[i]->sought);
-	}
+	if (selection->has_until && seek_all(s, 0, selection->until_ns + (selection->until_ns < UINT64_MAX)) != CLOG_OK)
+		return CLOG_FAILED;
+	for (size_t i = 0; i < s->merge.count && selection->has_until && !selection->written; i++)
+		s->merge.sources[i]->lane.end = MIN(s->merge.sources[i]->lane.end, s->merge.sources[i]->sought);
 	warn_of_cuts(s);
 	return CLOG_OK;
 }
@@ -363,7 +362,7 @@ static int find_and_read(struct searching *s, const struct target *target)
 }
 
 int search_logs(const struct search *search, const struct target *target, struct selection *selection,
-               struct clog_error *err)
+                struct clog_error *err)
 {
 	static struct searching s; /* large */
 	struct target own = *target;
@@ -386,7 +385,6 @@ int search_logs(const struct search *search, const struct target *target, struct
 	status = selection_end(selection, status);
 	merge_finish(&s.merge);
 	if (status == CLOG_OK && s.merge.has_lost && !search->follow)
-		return clog_fail(err, -ESTALE,
-		                 "the output is incomplete, because records were deleted during the search");
+		return clog_fail(err, -ESTALE, "the output is incomplete");
 	return status;
 }

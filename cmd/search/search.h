@@ -36,6 +36,6 @@ struct search {
  * records still follow. That fails the search in the end, unless it follows and has a log left.
  * Returns CLOG_OK, or another status with a sentence. */
 int search_logs(const struct search *search, const struct target *target, struct selection *selection,
-               struct clog_error *err);
+                struct clog_error *err);
 
 #endif

@@ -23,6 +23,12 @@ struct row {
 	};
 };
 
+/* Covers the row too, since that has a pointer. */
+static uint32_t checksum_of(const struct row *row, const char *bytes)
+{
+	return crc32c(row, offsetof(struct row, checksum)) ^ crc32c(bytes, row->size);
+}
+
 struct run {
 	FILE *file;
 	struct row row; /* of the record that the file has next */
@@ -83,7 +89,7 @@ static int write_run(struct sorter *sorter, struct clog_error *err)
 	qsort(rows, sorter->count, sizeof *rows, compare);
 	for (struct row *row = rows; row < rows + sorter->count; row++) {
 		const char *const bytes = sorter->memory + row->position;
-		row->checksum = crc32c(bytes, row->size);
+		row->checksum = checksum_of(row, bytes);
 		if (fwrite(row, sizeof *row, 1, file) != 1 || fwrite(bytes, row->size, 1, file) != 1)
 			return fail(-errno, err);
 	}
@@ -129,7 +135,7 @@ static int advance(struct heap_item *item)
 	item->key = run->row.key;
 	if (size == 0 && feof(run->file))
 		return 0;
-	return size == sizeof run->row && run->row.size <= PACKED_SIZE_MAX ? 1 : -EIO;
+	return size == sizeof run->row ? 1 : -EIO;
 }
 
 static int merge_runs(struct sorter *sorter, sorter_cb cb, void *arg, struct clog_error *err)
@@ -146,8 +152,8 @@ static int merge_runs(struct sorter *sorter, sorter_cb cb, void *arg, struct clo
 	heap_build(heap, count);
 	while (count > 0) {
 		const struct run *const run = heap[0].source;
-		if (fread(sorter->memory, run->row.size, 1, run->file) != 1 ||
-		    crc32c(sorter->memory, run->row.size) != run->row.checksum)
+		if (run->row.size > sorter->memory_size || fread(sorter->memory, run->row.size, 1, run->file) != 1 ||
+		    checksum_of(&run->row, sorter->memory) != run->row.checksum)
 			return fail(-EIO, err);
 		const int status = give(&run->row, sorter->memory, cb, arg);
 		if (status != CLOG_OK)

@@ -32,7 +32,7 @@ test('backup_slips', executable('backup_slips_test', 'backup/backup_slips_test.c
   include_directories: root, dependencies: [backup_dep, isal_dep, dependency('cmocka')]), suite: 'cmd')
 
 # The commands of clog, with a log in memory in the place of the servers.
-foreach place : ['commands/histogram', 'consume/reason', 'tool/numbers', 'tool/target', 'tool/typos']
+foreach place : ['commands/histogram', 'consume/reason', 'search/sorter', 'tool/numbers', 'tool/target', 'tool/typos']
   name = paths.name(place)
   test(name, executable(name + '_test', place + '_test.c', include_directories: root,
     dependencies: [clog_commands_dep, client_dep, dependency('cmocka')]), suite: 'cmd')

@@ -71,6 +71,7 @@ folders = {
     'local': 180,
     'refusal_names': 180,
     'refusals': 120,
+    'searching': 240,
   },
   'daemon': {
     'fair_turns': 240,
@@ -201,6 +202,7 @@ folders = {
     'odd_names': 120,
     'odd_reads': 120,
     'odd_writes': 120,
+    'periods': 120,
     'random_calls': 240,
     'real_text': 120,
     'remote_streams': 120,
@@ -248,6 +250,7 @@ folders = {
   },
   'spool': {
     'spool_files': 180,
+    'spool_incident': 120,
     'spool_outages': 240,
     'spool_restarts': 240,
   },

@@ -90,6 +90,12 @@ class Clients(WithIds, from_060.Clients):
             self.assertEqual(mount.wait(60), 0)
             self.wipe()
 
+    def test_the_new_clog_searches_the_old_members_logs(self):
+        self.start(OLD)
+        self.shell("mkdir mnt/a mnt/b; for n in 1 2 3 4; do echo $n >> mnt/$([ $n = 2 ] && echo b || echo a)/lines; done")
+        self.assertEqual(self.script(NEW, "clog read --merge a,b --since 1h --written; clog tail --merge '?' -n 3"),
+                         b"1\n2\n3\n4\n2\n3\n4\n")
+
     def test_a_program_repeats_an_append_with_the_other_library(self):
         self.start(NEW)
         self.script(NEW, "clog ids on")
@@ -125,6 +131,17 @@ class HandOvers(from_060.HandOvers):
     def test_a_members_buffered_and_once_go_both_ways(self):
         self.start(OLD)
         self.assert_buffered_and_once_go_both_ways(self.mount, self.change)
+
+    def test_the_old_version_refuses_an_open_range_of_time_and_passes_it_on(self):
+        self.start(NEW)
+        self.shell("seq 3 >> mnt/log/lines")
+        with open(self.member.path("log/since/1h..now"), "rb", buffering=0) as file:
+            self.shell("echo later >> mnt/log/lines")
+            self.assertEqual(file.read(2), b"1\n")
+            self.change(OLD)
+            self.assertEqual(outcome(file.read, 2), errno.ESTALE)
+            self.change(NEW)
+            self.assertEqual(file.readall(), b"2\n3\n")
 
     def test_a_clog_mounts_buffered_and_once_go_both_ways(self):
         def change(version):
