@@ -9,8 +9,8 @@ _clog_words() {
     /) words='append read tail key mount bench log trim retain reader queue topic group status report member transfer compression ids cluster token acl cert backup restore verify recover help version --server --tls --token-file --log --quiet --version' ;;
     help/) words='append read tail key mount bench log trim retain reader queue topic group status report member transfer compression ids cluster token acl cert backup restore verify recover help version options' ;;
     append/*) words='--lines --split --end-lines --wait --null --key --header --time --due --id --at --json --server --tls --token-file --quiet' ;;
-    read/*) words='--since --until --kept -n -f --follow --offsets --json --text --reader --exec --jobs --attempts --dead-letter --server --tls --token-file --quiet' ;;
-    tail/*) words='-n --records --from -f --follow --offsets --json --text --server --tls --token-file --quiet' ;;
+    read/*) words='--since --until --kept -n -f --follow --written --where --label --offsets --json --text --merge --reader --exec --jobs --attempts --dead-letter --server --tls --token-file --quiet' ;;
+    tail/*) words='-n --records --from -f --follow --where --label --offsets --json --text --merge --server --tls --token-file --quiet' ;;
     key/) words='get list locks put remove rename unlock lock --server --tls --token-file' ;;
     key/lock) words='-s --shared --once -n --nonblock -w --timeout -E --conflict-exit-code --wait-all --server --tls --token-file' ;;
     key/*) words='--stale --with-version --print-tag --json --text --long --null --append --if-version --if-absent --if-present --no-replace --pid --server --tls --token-file --quiet' ;;
@@ -110,12 +110,12 @@ _clog() {
       --server=* | --tls=* | --token-file=* | --log=* | --mount=*) _clog_keep "${typed[i]%%=*}" "${typed[i]#*=}" ;;
       --allow-other | --guard | --read-only | --wait | --inotify | --stale-keys | --compact | --expire-keys | --whole-parts | --append-time | --keep)
         [[ ${typed[i + 1]} != @(yes|no) ]] || ((i++)) ;;
-      --key | --header | --time | --due | --id | --at | --since | --until | -n | --reader | --exec | \
-      --jobs | --attempts | --dead-letter | --records | --from | --if-version | --pid | -w | --timeout | \
-      -E | --conflict-exit-code | --once | --owner | --mode | --fsname | --append-timeout | --long-lines | \
-      --spool | --spool-size | --metrics | --seconds | --size | --outstanding | --connections | --rate | \
-      --bytes | --age | --cap | --in-flight | --retry | --delay | --partitions | --cluster | --level | \
-      --grant | --ttl | --out | --host | --days | --name) ((i++)) ;;
+      --key | --header | --time | --due | --id | --at | --merge | --since | --until | --where | -n | \
+      --reader | --exec | --jobs | --attempts | --dead-letter | --records | --from | --if-version | --pid \
+      | -w | --timeout | -E | --conflict-exit-code | --once | --owner | --mode | --fsname | \
+      --append-timeout | --long-lines | --spool | --spool-size | --metrics | --seconds | --size | \
+      --outstanding | --connections | --rate | --bytes | --age | --cap | --in-flight | --retry | --delay | \
+      --partitions | --cluster | --level | --grant | --ttl | --out | --host | --days | --name) ((i++)) ;;
     # end common
       -*) ;;
       *) plain+=("${typed[i]}") ;;

@@ -25,7 +25,7 @@ class Member(member.MemberTest):
 
     def seen(self, script):
         """The lines that a person at a terminal sees, and one more if the script fails."""
-        typed = f"(export CLOG_TERMINAL=1\n{script}\n) 2>&1 || echo [failed with $?]"
+        typed = f"(export CLOG_TERMINAL=1 TZ=UTC\n{script}\n) 2>&1 || echo [failed with $?]"
         return self.shell(typed, quiet=False).decode().splitlines()
 
     def check(self, script, output):

@@ -137,6 +137,10 @@ LIMITS = {
         "batch": "CLOG_BATCH_COUNT_MAX CLOG_BATCH_SIZE_MAX",
         "batches of": "cmd/append/append_lines.c:FLIGHTS_MAX APPEND_LINES_COUNT_MAX",
         "its whole input": "APPEND_WHOLE_COUNT_MAX APPEND_WHOLE_SIZE_MAX",
+        "records that `--merge`": "LANES_MEMORY_SIZE",
+        "records that `--written`": "SORTER_MEMORY_SIZE SORTER_MEMORY_SIZE*SORTER_RUNS_MAX",
+        "`--where`": "SELECTION_WHERES_MAX",
+        "host or file": "LABEL_WORD_SIZE_MAX",
     },
 }
 # The section "Leases" of locks.md, in the same way.
