@@ -14,7 +14,7 @@
 #include <time.h>
 
 #define SECOND_NS 1000000000U
-#define MS_NS 1000000U
+#define US_NS 1000U
 #define WORD_SIZE (3 * LABEL_WORD_SIZE_MAX + sizeof "...")
 #define LABEL_SIZE (4 * (WORD_SIZE + sizeof "\033[00m\033[0m "))
 #define PIECE_SIZE 4096U /* bytes of a line that are escaped at once */
@@ -35,7 +35,7 @@ static const char *colour_of(const char *name)
 	return colours[crc32c(name, strlen(name)) % (sizeof colours / sizeof colours[0])];
 }
 
-/* Returns a static text. Only its milliseconds change within a second. */
+/* Returns a static text. It has microseconds, because `grep -w 500` would match milliseconds. */
 static const char *time_text(uint64_t time_ns)
 {
 	static char text[SERVICE_TIME_TEXT_SIZE];
@@ -44,22 +44,23 @@ static const char *time_text(uint64_t time_ns)
 		struct tm parts;
 		second = (time_t)(time_ns / SECOND_NS);
 		localtime_r(&second, &parts);
-		const size_t size = strftime(text, sizeof text, "%Y-%m-%dT%H:%M:%S.000Z", &parts);
+		const size_t size = strftime(text, sizeof text, "%Y-%m-%dT%H:%M:%S.000000Z", &parts);
 		const long minutes = labs(parts.tm_gmtoff) / 60;
 		if (minutes != 0)
 			(void)snprintf(text + size - 1, sizeof text - size, "%c%02ld:%02ld",
 			               parts.tm_gmtoff < 0 ? '-' : '+', minutes / 60, minutes % 60);
 	}
-	char *digit = strchr(text, '.') + 3;
-	for (uint64_t ms = time_ns % SECOND_NS / MS_NS; *digit != '.'; ms /= 10)
-		*digit-- = (char)('0' + ms % 10);
+	char *digit = strchr(text, '.') + 6;
+	for (uint64_t us = time_ns % SECOND_NS / US_NS; *digit != '.'; us /= 10)
+		*digit-- = (char)('0' + us % 10);
 	return text;
 }
 
+/* Of several headers with the name, the last one counts. */
 static const char *header_word(const struct service_attributes *attributes, const char *name, char word[WORD_SIZE])
 {
 	struct service_bytes value = {0};
-	for (uint32_t i = 0; i < attributes->header_count && value.size == 0; i++) {
+	for (uint32_t i = 0; i < attributes->header_count; i++) {
 		const struct service_header *const header = &attributes->headers[i];
 		if (header->name.size == strlen(name) && memcmp(header->name.data, name, header->name.size) == 0)
 			value = header->value;

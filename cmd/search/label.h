@@ -1,6 +1,6 @@
 /* label: prints each line of a record after its time, log, host and file:
  *
- *     2026-12-18T14:00:03.120+01:00 web web3 access.log GET /tea 200
+ *     2026-12-18T14:00:03.120457+01:00 web web3 access.log GET /tea 200
  *
  * The time is local. The host and the file come from the headers that a spool sets, and are `-` if missing. Any writer
  * can set these, so they are percent-encoded, and each is always one word. The line is escaped as for a terminal, also

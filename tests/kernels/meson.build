@@ -41,6 +41,7 @@ crashes = [
   ['mount_pools', ['Pools.test_texts']],
   ['mount_queue', ['Continuing.test_so_does_a_crash_under_systemd']],
   ['mount_readers', ['Continuing']],
+  ['periods', ['AtAMember']],
   ['random_keys', ['Sequences.test_the_close_of_a_child_does_not_use_up_the_error_of_a_crash']],
   ['spool_files', ['Costs.test_appends_and_closes_send_no_request', 'Records', 'Names.test_no_rotation_loses_repeats_or_garbles_a_line']],
   ['spool_restarts', ['Restarts.test_writers_go_through_reloads_and_crashes', 'Restarts.test_passthrough_goes_on_while_clogd_is_stopped',

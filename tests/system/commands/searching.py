@@ -303,12 +303,12 @@ class Labels(SearchTest):
 
     def test_each_line_has_the_time_log_host_and_file(self):
         self.import_("log", record(b"one\ntwo", self.AT_NS, host=b"web3", file=b"a.log"), record(b"", self.AT_NS))
-        self.assertEqual(self.labelled(), b"2026-12-18T09:00:00.123Z log web3 a.log one\n"
-                                          b"2026-12-18T09:00:00.123Z log web3 a.log two\n"
-                                          b"2026-12-18T09:00:00.123Z log - - \n")
-        for zone, shown in ("CET-1", b"10:00:00.123+01:00"), ("NST+3:30", b"05:30:00.123-03:30"):
+        self.assertEqual(self.labelled(), b"2026-12-18T09:00:00.123456Z log web3 a.log one\n"
+                                          b"2026-12-18T09:00:00.123456Z log web3 a.log two\n"
+                                          b"2026-12-18T09:00:00.123456Z log - - \n")
+        for zone, shown in ("CET-1", b"10:00:00.123456+01:00"), ("NST+3:30", b"05:30:00.123456-03:30"):
             self.assertEqual(self.labelled(TZ=zone).split()[0], b"2026-12-18T" + shown)
-        appended = json.loads(self.clog("read", "0", "--json"))["time"][:23] + "Z"
+        appended = json.loads(self.clog("read", "0", "--json"))["time"][:26] + "Z"
         for command in "read 0..0", "tail", "tail --merge log":
             self.assertEqual(self.shell(f"TZ=UTC {clog()} --server {ADDRESS} {command} --label").decode().split()[:5],
                              [appended, "log", "web3", "a.log", "one"])
@@ -317,9 +317,9 @@ class Labels(SearchTest):
         self.import_("log", record(b"x\r2026 db db1 a \x1b[2J\xe2\x80\xae\xff\nfake", self.AT_NS,
                                    host=b"a b\n\x1b[31m\xc2\xa0", file=b"-"),
                      record(b"y\n", self.AT_NS, host=b"h" * 256, file=b""))
-        label = b"2026-12-18T09:00:00.123Z log a%20b%0A%1B%5B31m%C2%A0 %2D "
+        label = b"2026-12-18T09:00:00.123456Z log a%20b%0A%1B%5B31m%C2%A0 %2D "
         plain = (label + rb"x\u000d2026 db db1 a \u001b[2J\u202e\xff" + b"\n" + label + b"fake\n" +
-                 b"2026-12-18T09:00:00.123Z log " + b"h" * 255 + b"... - y\n")
+                 b"2026-12-18T09:00:00.123456Z log " + b"h" * 255 + b"... - y\n")
         self.assertEqual(self.labelled(), plain)
         plain = plain.replace(b"\n", b"\r\n")
         self.assertEqual(re.subn(rb"\x1b\[(?:2|3\d)m([^\x1b ]+)\x1b\[0m", rb"\1", self.on_a_terminal()), (plain, 12))

@@ -93,7 +93,7 @@ class Incident(ClusterTest):
         self.assertEqual(sorted(number for _, number in seen), list(range(len(writes))))
         expected = [(when, number) for when, number in seen if since <= seconds_of(when) <= since + RANGE_S]
         self.assertGreater(len(expected), 0)
-        self.assertEqual([(row[0], int(row[4])) for row in rows], [(when[:23] + "Z", n) for when, n in expected])
+        self.assertEqual([(row[0], int(row[4])) for row in rows], [(when[:26] + "Z", n) for when, n in expected])
         self.assertEqual([number for when, number in seen if seconds_of(when) < writes[number]], [])
 
     def records(self, log):
