@@ -216,6 +216,8 @@ static const char *dropped_field(const struct fields *fields)
 	for (size_t i = 0; i < sizeof pairs / sizeof pairs[0]; i++)
 		if (fields->of[pairs[i][0]] != NULL && fields->of[pairs[i][1]] != NULL)
 			return names[pairs[i][1]];
+	if (fields->unknown != NULL && is_printed(fields) && strcmp(fields->unknown, "log") == 0)
+		return NULL; /* from record_json_write_of */
 	if (fields->unknown != NULL || is_printed(fields))
 		return fields->unknown;
 	if (fields->of[TIME] != NULL)

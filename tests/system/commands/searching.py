@@ -86,6 +86,8 @@ class Merging(SearchTest):
                          b"web2\t0\t0\nweb1\t0\t3\nweb1\t1\t6\n")
         self.assertEqual(self.words(f"read --merge * --since {rows[2]['time']} --until {rows[6]['time']}"),
                          list("23456"))
+        self.import_("quiet", self.clog("read", "--merge", "web*", "0..", "--json"))
+        self.assertEqual(self.words("read quiet 0.."), ["0", "3", "6"])
         self.assertNotIn(b'"log"', self.clog("read", "db", "0..", "--json"))
 
     def test_records_of_different_logs_never_share_a_line(self):
