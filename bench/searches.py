@@ -122,7 +122,8 @@ def disorder_ms(site: Site) -> float:
     search = command(site, f"--merge 'web*' --since {since_ns} --written")
     until(lambda: len(say("bash", "-c", search).split()) == count, 60, "all lines arrive")
     times = [int(line) for line in say("bash", "-c", search).split()]
-    return max(latest - own for latest, own in zip(itertools.accumulate(times, max), times)) / 1e6
+    latest: list[int] = list(itertools.accumulate(times, max))
+    return max(before - own for before, own in zip(latest, times)) / 1e6
 
 
 def rows() -> Iterator[Row]:

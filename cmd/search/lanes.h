@@ -1,8 +1,8 @@
 /* lanes: reads many logs ahead at once. A *lane* gives the records of one log in order.
  *
  * Each lane has two buffers: the caller takes records from one while the other is filled. All lanes share
- * LANES_MEMORY_SIZE equally, whatever the number of logs and the size of their records. For a record that is larger than
- * its buffer, a lane keeps only the offset, entry and time, and fetches it again when the caller needs it. */
+ * LANES_MEMORY_SIZE equally, whatever the number of logs and the size of their records. For a record that is larger
+ * than its buffer, a lane keeps only the offset, entry and time, and fetches it again when the caller needs it. */
 #ifndef CLOG_CMD_SEARCH_LANES_H
 #define CLOG_CMD_SEARCH_LANES_H
 
@@ -75,7 +75,7 @@ void lane_finish(struct lane *lane);
 bool lane_is_ready(const struct lane *lane);
 /* Sets the offset, entry and time of `record`. Returns 0, LANE_END, or an error of service_read for remote_fail. */
 int lane_peek(struct lane *lane);
-/* After lane_peek has returned 0: sets all of `record`, and `data`. They are valid until lane_pop. Returns as lane_peek. */
+/* After lane_peek has returned 0: sets `data` and all of `record`, valid until lane_pop. Returns as lane_peek does. */
 int lane_load(struct lane *lane);
 /* Moves past the record that was loaded. */
 void lane_pop(struct lane *lane);

@@ -52,8 +52,8 @@ int merge_add(struct merge *merge, const struct service_log *log, bool is_named,
 /* Frees the source at that index, and moves the last one there. */
 void merge_remove(struct merge *merge, size_t index);
 
-/* For each source with `seeks`, sets `sought` to the offset of the first record from seek_ns on, and clears `seeks`. This
- * needs the right to read, so it also finds the logs that may not be read. */
+/* For each source with `seeks`, sets `sought` to the offset of the first record from seek_ns on, and clears `seeks`.
+ * This needs the right to read, so it also finds the logs that may not be read. */
 int merge_seek(struct merge *merge);
 /* Passes the records of all sources, from each lane's `offset` to its `end`, to cb. May also return cb's status. It
  * flushes stdout before it waits, and reports on stderr what it has lost. */

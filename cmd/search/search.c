@@ -129,7 +129,7 @@ static int seek_all(struct searching *s, size_t first, uint64_t time_ns)
 	return merge_seek(&s->merge);
 }
 
-/* Call it after the seeks for the range. One without --since starts at the first record, and is cut only if it is empty. */
+/* Follows the seeks. A range without --since starts at the first record, so it counts as cut only if it is empty. */
 static void warn_of_cuts(const struct searching *s)
 {
 	const struct selection *const selection = s->selection;
@@ -148,7 +148,7 @@ static void warn_of_cuts(const struct searching *s)
 		(void)fprintf(stderr, "clog: the same holds for %zu more of the logs\n", count - CUTS_NAMED_MAX);
 }
 
-/* Sets each lane to the records that were appended in the selection's range. With --written, its end stays the log's. */
+/* Sets each lane to the records that were appended in the selection's range. --written reads to the log's end. */
 static int find_ranges(struct searching *s)
 {
 	const struct selection *const selection = s->selection;
@@ -182,7 +182,7 @@ static int count_record(void *arg, struct merge_source *source)
 	return CLOG_OK;
 }
 
-/* Looks further and further back until it has the last tail_count records, and sets the selection to skip older ones. */
+/* Looks back until it has the last tail_count records, and sets the selection to skip the older ones that it met. */
 static int find_tail(struct searching *s)
 {
 	const uint64_t wanted = s->search->tail_count;
@@ -224,8 +224,8 @@ static int take_written(void *arg, struct merge_source *source)
 	return take_record(arg, source);
 }
 
-/* Reads each log to its end, and then further back for as long as its records show a producer's clock that is ahead. The
- * selection sorts them, so their order does not matter here. */
+/* Reads each log to its end, and then further back for as long as its records show a producer's clock that is ahead.
+ * The selection sorts them, so their order does not matter here. */
 static int read_written(struct searching *s)
 {
 	const uint64_t since_ns = MIN(s->selection->since_ns, clock_ns(CLOCK_REALTIME));
@@ -269,12 +269,12 @@ static bool has_source(const struct merge *merge)
 	return false;
 }
 
-/* Starts new logs with the records since the search began, since an old log also appears when a right is granted. */
+/* A new log is read from its start. But if logs are withheld, it may be an old one on which a right was granted. */
 static int add_new_logs(struct searching *s)
 {
 	const size_t first = s->merge.count;
-	if (add_logs(s) != CLOG_OK ||
-	    seek_all(s, first, s->selection->has_since ? s->selection->since_ns : s->newest_ns) != CLOG_OK)
+	const uint64_t since_ns = s->selection->has_since ? s->selection->since_ns : s->has_warned ? s->newest_ns : 0;
+	if (add_logs(s) != CLOG_OK || seek_all(s, first, since_ns) != CLOG_OK)
 		return CLOG_FAILED;
 	for (size_t i = first; i < s->merge.count; i++)
 		s->merge.sources[i]->lane.offset = s->merge.sources[i]->sought;
@@ -294,12 +294,14 @@ static int find_ends(struct searching *s)
 		const int error = service_withholds_log(service, source->lane.log) ? -EACCES : exists ? 0 : -EIDRM;
 		if (error != 0 && !source->is_over && merge_handle(&s->merge, source, error) != CLOG_OK)
 			return CLOG_FAILED;
+		uint32_t *const chosen = &s->chosen[source->lane.log % SERVICE_LOG_SLOTS];
 		if (exists) {
 			source->lane.end = MAX(source->lane.end, log.next_offset);
-		} else {
-			s->chosen[source->lane.log % SERVICE_LOG_SLOTS] = 0;
-			merge_remove(&s->merge, i);
+			continue;
 		}
+		if (*chosen == source->lane.log + 1)
+			*chosen = 0; /* it comes back if its right does */
+		merge_remove(&s->merge, i);
 	}
 	return CLOG_OK;
 }

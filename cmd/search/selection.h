@@ -14,8 +14,8 @@ struct selection {
 	enum record_text text;
 	bool labels;     /* print as label.h says, instead of as `text` */
 	bool names_logs; /* the records come from several logs */
-	/* The range of time, with both ends. It is checked here only with `written`; otherwise the caller reads just the
-	 * records that were appended in it. */
+	/* The range of time, with both ends. It is checked here only with `written`; otherwise the caller reads just
+	 * the records that were appended in it. */
 	uint64_t since_ns, until_ns;
 	bool has_since, has_until;
 	bool written;  /* select and sort by the producer's time, or by the append's if a record has none */
