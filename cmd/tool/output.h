@@ -24,7 +24,7 @@ bool output_errors_are_for_people(void);
  * A terminal gets the bytes escaped (escape.h), and anything else gets them exactly. */
 int output_write(const void *data, size_t size, struct clog_error *err);
 int output_flush(struct clog_error *err);
-/* From here on a terminal gets the bytes exactly, too. For a caller that escapes users' text itself, and adds colours. */
+/* From here on a terminal gets the bytes exactly, too. For a caller that adds colours to text that it escapes. */
 void output_trust(void);
 int output_print(struct clog_error *err, const char *format, ...) __attribute__((format(printf, 2, 3)));
 /* Returns CLOG_FAILED with a sentence if stdout is a pipe that nobody reads any more. */
