@@ -63,8 +63,8 @@ static inline uint64_t service_log_start(const struct service_log *log)
 	return log->first_offset - log->compacted;
 }
 
-/* Whether a trim or a compaction may have removed records that were appended from since_ns on. `offset` is the answer to
- * a SERVICE_SEEK for that time, with this `kept`. The times of removed records are unknown, so only an older record
+/* Whether a trim or a compaction may have removed records that were appended from since_ns on. `offset` is the answer
+ * to a SERVICE_SEEK for that time, with this `kept`. The times of removed records are unknown, so only an older record
  * proves that none is missing. */
 static inline bool service_log_may_lack(const struct service_log *log, bool kept, uint64_t since_ns, uint64_t offset)
 {

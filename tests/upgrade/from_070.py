@@ -92,7 +92,7 @@ class Clients(WithIds, from_060.Clients):
 
     def test_the_new_clog_searches_the_old_members_logs(self):
         self.start(OLD)
-        self.shell("mkdir mnt/a mnt/b; for n in 1 2 3 4; do echo $n >> mnt/$([ $n = 2 ] && echo b || echo a)/lines; done")
+        self.shell("mkdir mnt/a mnt/b; n=0; for log in a b a a; do echo $((++n)) >> mnt/$log/lines; done")
         self.assertEqual(self.script(NEW, "clog read --merge a,b --since 1h --written; clog tail --merge '?' -n 3"),
                          b"1\n2\n3\n4\n2\n3\n4\n")
 
