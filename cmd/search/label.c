@@ -12,6 +12,7 @@
 #include <string.h>
 #include <sys/param.h>
 #include <time.h>
+#include <unistd.h>
 
 #define SECOND_NS 1000000000U
 #define US_NS 1000U
@@ -24,7 +25,7 @@ static bool wants_colours(void)
 {
 	const char *const refusal = getenv("NO_COLOR");
 	const char *const terminal = getenv("TERM");
-	return output_is_for_people() && (refusal == NULL || refusal[0] == '\0') &&
+	return isatty(STDOUT_FILENO) && output_is_for_people() && (refusal == NULL || refusal[0] == '\0') &&
 	       (terminal == NULL || strcmp(terminal, "dumb") != 0);
 }
 

@@ -93,6 +93,7 @@ KINDS = {
     "PART": File("{log}/parts/00000000000000000000.log", VALUE + LINES),
     "SINCE": Folder("{log}/since", ""),
     "SINCE_STREAM": File("{log}/since/100d", VALUE + LINES),
+    "PERIOD": File("{log}/since/100d..tomorrow", VALUE + LINES),
     "DUE": Folder("{log}/due", ""),
     "DUE_FILE": File("{log}/due/1ms", "", "{line}"),
     "ONCE": Folder("{log}/once", ""),
