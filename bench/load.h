@@ -2,7 +2,6 @@
 #ifndef CLOG_BENCH_LOAD_H
 #define CLOG_BENCH_LOAD_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /* How a writer writes. open() gives what the others get, NULL when it cannot; write() is back when the record is

@@ -8,7 +8,6 @@
 
 #include <fcntl.h>
 #include <signal.h>
-#include <stdbool.h>
 #include <stdlib.h>
 #include <sys/epoll.h>
 #include <sys/mman.h>
@@ -20,7 +19,7 @@ struct meter {
 	_Atomic uint64_t total_ns;   /* the thread's processor time at the end of its last turn */
 };
 
-static _Thread_local struct meter *meter; /* NULL on other threads */
+static thread_local struct meter *meter; /* NULL on other threads */
 
 __attribute__((constructor)) static void start(void)
 {
@@ -45,7 +44,7 @@ __attribute__((visibility("default"))) int epoll_pwait(int epfd, struct epoll_ev
                                                        const sigset_t *ss)
 {
 	/* After a poll that fills its array, libuv polls again without running timers or Raft: the turn goes on. */
-	static _Thread_local bool was_full;
+	static thread_local bool was_full;
 	if (meter != NULL && !(was_full && timeout == 0))
 		end_turn();
 	const int count = (int)syscall(SYS_epoll_pwait, epfd, events, maxevents, timeout, ss, _NSIG / 8);

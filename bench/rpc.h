@@ -6,7 +6,6 @@
 #include "base/channel/channel.h"
 #include "bench/times.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <sys/socket.h>
@@ -75,7 +74,7 @@ extern const struct protocol kafka_producer, kafka_consumer;
 extern const struct protocol text_http, text_redis, text_nats, text_refused;
 
 /* Ends the program with a complaint. */
-void run_fail(const char *format, ...) __attribute__((format(printf, 1, 2), noreturn));
+[[noreturn]] void run_fail(const char *format, ...) __attribute__((format(printf, 1, 2)));
 /* The connection may be loaded; when all may be, the clock starts. */
 void run_ready(struct link *link);
 /* Writes an id that no other append has had, also in earlier runs. */

@@ -15,7 +15,6 @@
 #include "base/error/error.h"
 #include "service/attributes.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -16,7 +16,6 @@
 #ifndef CLOG_CLIENT_DENIAL_H
 #define CLOG_CLIENT_DENIAL_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct client;

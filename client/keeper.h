@@ -3,8 +3,6 @@
 #ifndef CLOG_CLIENT_KEEPER_H
 #define CLOG_CLIENT_KEEPER_H
 
-#include <stdbool.h>
-
 struct keeper;
 struct uv_loop_s;
 

@@ -4,7 +4,6 @@
 
 #include "base/error/error.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #define OUTCOME_MESSAGE_SIZE 544u /* bytes of what is kept of a sentence, the NUL included */

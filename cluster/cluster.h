@@ -6,7 +6,6 @@
 #ifndef CLOG_CLUSTER_CLUSTER_H
 #define CLOG_CLUSTER_CLUSTER_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <string.h>

@@ -54,7 +54,6 @@
 #ifndef CLOG_CLUSTER_GUESSES_H
 #define CLOG_CLUSTER_GUESSES_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct cluster;

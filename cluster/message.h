@@ -5,7 +5,6 @@
 
 #include "log/log.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -48,13 +47,13 @@ enum message_type {
 	MESSAGE_LOCKS,
 	MESSAGE_LOCKS_RESULT,
 };
-_Static_assert(MESSAGE_LOCKS_RESULT == 25, "other versions use these numbers: add new ones at the end");
+static_assert(MESSAGE_LOCKS_RESULT == 25, "other versions use these numbers: add new ones at the end");
 
 #define MESSAGE_TRACE_SIZE 24u /* bytes of a trace's id and a span's */
 #define MESSAGE_TRACES_MAX 16u /* appends of a batch that are recorded at the leader, too */
 
 enum message_change { CHANGE_VOTER, CHANGE_STANDBY, CHANGE_SPARE, CHANGE_REMOVE, CHANGE_TRANSFER };
-_Static_assert(CHANGE_TRANSFER == 4, "other versions use these numbers: add new ones at the end");
+static_assert(CHANGE_TRANSFER == 4, "other versions use these numbers: add new ones at the end");
 
 struct message_vote {
 	uint64_t last_entry, last_term;
@@ -180,6 +179,6 @@ struct message {
 };
 
 #define MESSAGE_SIZE_MAX (LOG_FRAME_SIZE_MAX + (1u << 20)) /* bytes of data */
-_Static_assert(LOG_STATE_SIZE_MAX <= MESSAGE_SIZE_MAX, "a MESSAGE_INSTALL has a whole state");
+static_assert(LOG_STATE_SIZE_MAX <= MESSAGE_SIZE_MAX, "a MESSAGE_INSTALL has a whole state");
 
 #endif

@@ -4,8 +4,6 @@
 #ifndef CLOG_CLUSTER_MUTANT_H
 #define CLOG_CLUSTER_MUTANT_H
 
-#include <stdbool.h>
-
 #ifdef CLOG_MUTANTS
 
 /* What each one does wrong is said in tests/mutants/mutants.c. */

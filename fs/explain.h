@@ -14,7 +14,6 @@
 
 #include "base/auth/auth.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
 

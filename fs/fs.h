@@ -56,7 +56,6 @@
 #ifndef CLOG_FS_FS_H
 #define CLOG_FS_FS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct clog_error;

@@ -11,7 +11,6 @@
 #ifndef CLOG_FS_LATE_H
 #define CLOG_FS_LATE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/queue.h>
 #include <sys/types.h>

@@ -23,7 +23,6 @@
 #include "base/auth/auth.h"
 #include "service/command.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
 
@@ -110,8 +109,7 @@ enum node_kind {
 	NODE_PERIOD, /* since/FROM..UNTIL; number: as of append, and files/period.c knows what it stands for */
 	NODE_KIND_LIMIT,
 };
-_Static_assert(NODE_COMPRESSION == 56 && NODE_PERIOD == 79,
-               "other versions use these numbers: add new ones at the end");
+static_assert(NODE_COMPRESSION == 56 && NODE_PERIOD == 79, "other versions use these numbers: add new ones at the end");
 
 #define NODE_KIND_BITS 6
 #define NODE_NUMBER_MAX (UINT64_MAX >> (NODE_KIND_BITS + 1)) /* of an extended kind: NODE_KIND_BITS bits less */

@@ -21,11 +21,11 @@
 	name, "did not look up " subject ": too many requests are waiting for lookups (at most 8 MiB per user)",       \
 		-EAGAIN, POOL_SIZES(2 * (size_t)WAIT_INQUIRIES_SIZE_MAX), .bytes = 1
 
-_Static_assert(POOL_CAPACITY(KEEP_FILES_MAX) + 2 * POOLS_VITAL_MAX + POOL_CAPACITY(LOCKS_LOCAL_MAX) +
-                               POOL_CAPACITY(LOCKS_KEYS_MAX) * (1 + KEEP_LOCK_PIECES) +
-                               POOL_CAPACITY(STREAM_OPENS_MAX) + KEEP_OTHERS_MAX <=
-                       KEEP_SLOTS_MAX,
-               "the hand-over state has slots for all that the pools grant");
+static_assert(POOL_CAPACITY(KEEP_FILES_MAX) + 2 * POOLS_VITAL_MAX + POOL_CAPACITY(LOCKS_LOCAL_MAX) +
+                              POOL_CAPACITY(LOCKS_KEYS_MAX) * (1 + KEEP_LOCK_PIECES) + POOL_CAPACITY(STREAM_OPENS_MAX) +
+                              KEEP_OTHERS_MAX <=
+                      KEEP_SLOTS_MAX,
+              "the hand-over state has slots for all that the pools grant");
 
 static const struct pool_rule rules[POOLS_KIND_COUNT] = {
 	[POOLS_TEXT_BYTES] = {"mount_memory",

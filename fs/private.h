@@ -29,7 +29,6 @@
 #include "service/readers/readers.h"
 #include "service/service.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/queue.h>
 #include <sys/stat.h>
@@ -284,7 +283,7 @@ enum handle_kind {
 	HANDLE_KEYS, /* the folder */
 	HANDLE_SPOOL,
 };
-_Static_assert(HANDLE_SPOOL == 15, "other versions use these numbers: add new ones at the end");
+static_assert(HANDLE_SPOOL == 15, "other versions use these numbers: add new ones at the end");
 
 struct handle_type;
 struct handle {

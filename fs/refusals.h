@@ -16,7 +16,6 @@
 #ifndef CLOG_FS_REFUSALS_H
 #define CLOG_FS_REFUSALS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <sys/types.h>

@@ -4,7 +4,6 @@
 #ifndef CLOG_LOG_CRC_WIDE_H
 #define CLOG_LOG_CRC_WIDE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <string.h>

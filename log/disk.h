@@ -3,7 +3,6 @@
 #define CLOG_LOG_DISK_H
 
 #include <errno.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <sys/types.h>

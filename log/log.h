@@ -19,7 +19,6 @@
 
 #include "log/disk.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -5,8 +5,8 @@
 
 #define PAUSE_MS 250U
 
-static _Thread_local uint64_t missed;
-static _Thread_local unsigned patience_ms;
+static thread_local uint64_t missed;
+static thread_local unsigned patience_ms;
 
 uint64_t pages_missed(void)
 {

@@ -7,7 +7,6 @@
 #include "base/trace/trace.h"
 #include "service/attributes.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -2,6 +2,7 @@
 #include "service/attributes.h"
 
 #include <errno.h>
+#include <stdckdint.h>
 #include <string.h>
 
 enum { NEWLINE = 1, NULL_VALUE = 2, TIME_MS = 4, TIME_NS = 8, KEY = 16, KNOWN = 31 };
@@ -119,7 +120,7 @@ int service_attributes_decode(struct service_attributes *attributes, struct serv
 	uint64_t time = 0;
 	for (unsigned i = 0; i < time_size(flags); i++)
 		time |= (uint64_t)data[1 + i] << 8 * i;
-	if (__builtin_mul_overflow(time, flags & TIME_MS ? MS_NS : 1, &attributes->time_ns) ||
+	if (ckd_mul(&attributes->time_ns, time, flags & TIME_MS ? MS_NS : 1) ||
 	    (flags & KEY && !take_field(encoded, &at, false, &attributes->key)))
 		return -EBADMSG;
 	attributes->newline = flags & NEWLINE;

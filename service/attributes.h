@@ -5,7 +5,6 @@
 #ifndef CLOG_SERVICE_ATTRIBUTES_H
 #define CLOG_SERVICE_ATTRIBUTES_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

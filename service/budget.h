@@ -33,7 +33,6 @@
 
 #include "base/pool/pool.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <sys/queue.h>

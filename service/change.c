@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
+/* NOLINTNEXTLINE(readability-redundant-casting): GCC warns of a comparison between two enums */
 static_assert((int)SERVICE_DELIVERY_ALL < (int)SERVICE_RETAIN_BYTES, "no bit has two meanings");
 static_assert(SERVICE_DELIVERY_ROWS <= SERVICE_CHANGE_KEYS_MAX, "there is room for all keys");
 

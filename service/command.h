@@ -8,7 +8,6 @@
 #include "service/errors.h"
 #include "service/flags.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -26,7 +25,7 @@ struct service_roster;
 
 /* A member's role: a voter votes and has the log, a standby only has the log, and a spare does neither. */
 enum service_role { SERVICE_VOTER, SERVICE_STANDBY, SERVICE_SPARE };
-_Static_assert(SERVICE_SPARE == 2, "other versions use these numbers: add new ones at the end");
+static_assert(SERVICE_SPARE == 2, "other versions use these numbers: add new ones at the end");
 
 struct service_command;
 typedef void (*service_command_cb)(struct service_command *command, void *arg);

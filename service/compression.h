@@ -6,7 +6,6 @@
 
 #include "base/parse/parse.h"
 
-#include <stdbool.h>
 #include <strings.h>
 
 #define SERVICE_COMPRESSION_LEVEL 4U             /* the format level that compression needs */

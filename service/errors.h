@@ -5,7 +5,6 @@
 #include "base/error/error.h"
 
 #include <errno.h>
-#include <stdbool.h>
 
 struct service;
 struct service_command;

@@ -2,7 +2,6 @@
 #ifndef CLOG_SERVICE_HEALTH_H
 #define CLOG_SERVICE_HEALTH_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct service_state;
@@ -28,7 +27,7 @@ enum service_condition {
 	SERVICE_HELD_UP,      /* it lost contact with other members because its own loop did not run */
 	SERVICE_CONDITIONS
 };
-_Static_assert(SERVICE_READ_HUNG == 11, "other versions use these numbers: add new ones at the end");
+static_assert(SERVICE_READ_HUNG == 11, "other versions use these numbers: add new ones at the end");
 /* Converts a number from the network to a condition. A number that only a later version knows is SERVICE_STALLED. */
 enum service_condition service_condition_of(uint32_t number);
 

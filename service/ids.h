@@ -13,7 +13,6 @@
 
 #include "service/attributes.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -35,7 +35,7 @@ enum service_lock_mode {
 	SERVICE_LOCK_EXCLUSIVE,
 	SERVICE_LOCK_CREATION, /* somebody is creating the key. It excludes only other locks of this mode */
 };
-_Static_assert(SERVICE_LOCK_CREATION == 2, "other versions use these numbers: add new ones at the end");
+static_assert(SERVICE_LOCK_CREATION == 2, "other versions use these numbers: add new ones at the end");
 
 /* Whether two locks on one key exclude each other. */
 static inline bool service_locks_conflict(enum service_lock_mode one, enum service_lock_mode other)

@@ -4,7 +4,6 @@
 
 #include "service/flags.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <string.h>

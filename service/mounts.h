@@ -9,7 +9,6 @@
 #ifndef CLOG_SERVICE_MOUNTS_H
 #define CLOG_SERVICE_MOUNTS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <sys/queue.h>

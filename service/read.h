@@ -6,7 +6,6 @@
 #include "service/attributes.h"
 #include "service/refresh.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -16,7 +16,6 @@
 #ifndef CLOG_SERVICE_REFRESH_H
 #define CLOG_SERVICE_REFRESH_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct service;

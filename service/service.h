@@ -22,7 +22,6 @@
 #include "service/times.h"
 #include "service/withheld.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -120,7 +119,7 @@ void service_state(struct service *service, struct service_state *state);
 
 /* What a member is doing now. */
 enum service_member_state { SERVICE_LEADER, SERVICE_FOLLOWER, SERVICE_CANDIDATE, SERVICE_UNREACHABLE };
-_Static_assert(SERVICE_UNREACHABLE == 3, "other versions use these numbers: add new ones at the end");
+static_assert(SERVICE_UNREACHABLE == 3, "other versions use these numbers: add new ones at the end");
 
 struct service_member {
 	uint64_t id; /* 1 to 2^48 - 1 */

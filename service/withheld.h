@@ -22,7 +22,6 @@
 #ifndef CLOG_SERVICE_WITHHELD_H
 #define CLOG_SERVICE_WITHHELD_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct service;

@@ -3,6 +3,8 @@ paths = import('fs')
 subdir('style')
 subdir('disk')
 subdir('log')
+test('initializer', executable('initializer_test', 'base/initializer_test.c', dependencies: dependency('cmocka')),
+  suite: 'package')
 subdir('base/buffer')
 subdir('base/descriptor')
 subdir('base/error')

@@ -5,7 +5,6 @@
 #ifndef CLOG_BASE_CHANNEL_CHANNEL_H
 #define CLOG_BASE_CHANNEL_CHANNEL_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <sys/socket.h>

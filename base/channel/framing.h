@@ -3,7 +3,6 @@
 #ifndef CLOG_BASE_CHANNEL_FRAMING_H
 #define CLOG_BASE_CHANNEL_FRAMING_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -37,7 +37,7 @@ static bool is_orphan(const struct inet_diag_msg *found, const struct inet_diag_
 /* The kernel makes each part of its answer within the call that reads it. */
 static bool lists_orphan(int netlink, const struct inet_diag_sockid *id)
 {
-	_Alignas(struct nlmsghdr) char answer[ANSWER_SIZE];
+	alignas(struct nlmsghdr) char answer[ANSWER_SIZE];
 	for (ssize_t size; (size = recv(netlink, answer, sizeof answer, MSG_DONTWAIT)) > 0;) {
 		for (size_t at = 0; at + NLMSG_LENGTH(sizeof(struct inet_diag_msg)) <= (size_t)size;) {
 			const struct nlmsghdr *const header = (const void *)(answer + at);

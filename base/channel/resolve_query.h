@@ -6,7 +6,6 @@
 #include "base/errand/errand.h"
 #include "base/error/error.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <uv.h>

@@ -2,7 +2,6 @@
 #ifndef CLOG_BASE_CLOCK_CLOCK_H
 #define CLOG_BASE_CLOCK_CLOCK_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <time.h>
 

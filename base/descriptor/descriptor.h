@@ -9,7 +9,7 @@
 struct descriptor_message {
 	struct msghdr head;
 	struct iovec data;
-	_Alignas(struct cmsghdr) char control[CMSG_SPACE(sizeof(int))];
+	alignas(struct cmsghdr) char control[CMSG_SPACE(sizeof(int))];
 };
 
 /* Prepares a message for sendmsg, with a copy of `fd` unless that is -1. Returns its head. */

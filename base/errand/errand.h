@@ -20,7 +20,6 @@
 
 #include "base/buffer/buffer.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/queue.h>
 #include <sys/types.h>

@@ -23,7 +23,7 @@ static bool receive_all(int socket, void *data, size_t size)
 
 static bool run_one(int socket)
 {
-	_Alignas(uint64_t) char question[ERRAND_QUESTION_SIZE_MAX];
+	alignas(uint64_t) char question[ERRAND_QUESTION_SIZE_MAX];
 	struct errand_head head;
 	struct buffer answer = {0};
 	if (!receive_all(socket, &head, sizeof head) || head.size > sizeof question ||

@@ -1,7 +1,6 @@
 #include "base/error/error.h"
 
 #include <errno.h>
-#include <stdbool.h>
 #include <string.h>
 
 #define MARK "\xef\xbb\xbf"

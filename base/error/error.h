@@ -8,7 +8,6 @@
 
 #include "base/error/refusal.h"
 
-#include <stdbool.h>
 #include <sys/types.h>
 
 /* Bytes of the longest sentence, its NUL included; a longer one is cut. */

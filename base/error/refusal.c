@@ -2,7 +2,6 @@
 
 #include <assert.h>
 #include <errno.h>
-#include <stdbool.h>
 #include <string.h>
 
 static const struct refusal_row rows[REFUSAL_COUNT] = {

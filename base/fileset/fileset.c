@@ -14,7 +14,7 @@
 
 static size_t room_of(size_t size)
 {
-	return roundup(sizeof(struct fileset_file) + size, _Alignof(struct fileset_file));
+	return roundup(sizeof(struct fileset_file) + size, alignof(struct fileset_file));
 }
 
 static void mix(struct fileset *set, const void *data, size_t size)

@@ -14,7 +14,6 @@
 
 #include "base/buffer/buffer.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #define JSON_OUT_DEPTH_MAX 8U /* objects and arrays within one another */

@@ -2,7 +2,6 @@
 #ifndef CLOG_BASE_OBSERVE_LIMIT_H
 #define CLOG_BASE_OBSERVE_LIMIT_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /* The pause of one event. All zeros lets the next event through. */

@@ -4,7 +4,7 @@
 #include <pthread.h>
 #include <string.h>
 
-_Static_assert(EVENT_LINE_SIZE_MAX <= OBSERVE_RECENT_SIZE / 2, "a line fits once half of them are dropped");
+static_assert(EVENT_LINE_SIZE_MAX <= OBSERVE_RECENT_SIZE / 2, "a line fits once half of them are dropped");
 
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 static char lines[OBSERVE_RECENT_SIZE];

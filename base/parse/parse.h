@@ -5,7 +5,7 @@
 #ifndef CLOG_BASE_PARSE_PARSE_H
 #define CLOG_BASE_PARSE_PARSE_H
 
-#include <stdbool.h>
+#include <stdckdint.h>
 #include <stdint.h>
 #include <string.h>
 
@@ -18,8 +18,8 @@ static inline bool parse_decimal(const char *text, size_t size, uint64_t max, ui
 {
 	uint64_t value = 0;
 	for (size_t i = 0; i < size; i++)
-		if (text[i] < '0' || text[i] > '9' || __builtin_mul_overflow(value, 10, &value) ||
-		    __builtin_add_overflow(value, text[i] - '0', &value))
+		if (text[i] < '0' || text[i] > '9' || ckd_mul(&value, value, 10) ||
+		    ckd_add(&value, value, text[i] - '0'))
 			return false;
 	if (size == 0 || value > max)
 		return false;

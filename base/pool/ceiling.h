@@ -17,7 +17,6 @@
 #ifndef CLOG_BASE_POOL_CEILING_H
 #define CLOG_BASE_POOL_CEILING_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #define CEILING_LIMIT_MIN (64U << 20) /* the least limit under which a member can serve every kind of request */

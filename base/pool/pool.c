@@ -120,7 +120,7 @@ static bool is_fair(size_t own, size_t total, size_t base, size_t size)
 }
 
 /* The pool for which the ceiling has said no, until the next question or report. */
-static _Thread_local const struct pool *short_of_memory;
+static thread_local const struct pool *short_of_memory;
 
 bool pool_has_memory(const struct pool *pool, const struct pool_user *user, size_t more)
 {
@@ -167,7 +167,7 @@ int pool_take(struct pool *pool, const struct pool_user *user, struct pool_charg
 static void (*listen_cb)(const struct pool_report *report);
 
 /* The last refusal on this thread. */
-static _Thread_local struct {
+static thread_local struct {
 	const char *text; /* the rule's; NULL: there was no refusal, or pool_reason has used it */
 	int error;
 	uint64_t user_id;

@@ -21,7 +21,6 @@
 #ifndef CLOG_BASE_POOL_POOL_H
 #define CLOG_BASE_POOL_POOL_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

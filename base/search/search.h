@@ -11,9 +11,9 @@
  * `begin` and `end` are evaluated once. */
 #define SEARCH_FIRST(index, begin, end, condition)                                                                     \
 	__extension__({                                                                                                \
-		__typeof__((end) + 0) search_low = (begin), search_high = (end);                                       \
+		typeof((end) + 0) search_low = (begin), search_high = (end);                                           \
 		while (search_low < search_high) {                                                                     \
-			const __typeof__(search_low)(index) = search_low + (search_high - search_low) / 2;             \
+			const typeof(search_low)(index) = search_low + (search_high - search_low) / 2;                 \
 			if (condition)                                                                                 \
 				search_high = (index);                                                                 \
 			else                                                                                           \

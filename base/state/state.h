@@ -14,13 +14,12 @@
 #define CLOG_BASE_STATE_STATE_H
 
 #include <assert.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 /* The set of one state; join sets with |. */
 #define STATE(state) ((uint32_t)1 << (state))
 
-/* Whether a state is in a set. As a macro, gcc 12.2 at -O2 miscompiles `STATE_IN(a, set) != STATE_IN(b, set)`. */
+/* Whether a state is in a set. */
 static inline bool STATE_IN(unsigned state, uint32_t set)
 {
 	return (STATE(state) & set) != 0;

@@ -10,7 +10,6 @@
 #ifndef CLOG_BASE_TLS_TLS_H
 #define CLOG_BASE_TLS_TLS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <sys/types.h>

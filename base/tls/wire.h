@@ -2,7 +2,6 @@
 #ifndef CLOG_BASE_TLS_WIRE_H
 #define CLOG_BASE_TLS_WIRE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include <openssl/bio.h>

@@ -14,7 +14,7 @@ struct clog_error;
 	ROW(multi_add_handle) ROW(multi_assign) ROW(multi_cleanup) ROW(multi_info_read) ROW(multi_init)                \
 	ROW(multi_remove_handle) ROW(multi_setopt) ROW(multi_socket_action)
 /* clang-format on */
-#define LIBCURL_FIELD(name) __typeof__(curl_##name) *(name);
+#define LIBCURL_FIELD(name) typeof(curl_##name) *(name);
 
 /* Valid after libcurl_load has succeeded. */
 extern struct libcurl {

@@ -10,7 +10,6 @@
 #ifndef CLOG_BASE_TRACE_TRACE_H
 #define CLOG_BASE_TRACE_TRACE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

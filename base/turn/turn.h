@@ -26,7 +26,6 @@
 #ifndef CLOG_BASE_TURN_TURN_H
 #define CLOG_BASE_TURN_TURN_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/queue.h>
 

@@ -7,7 +7,6 @@
 
 #include <errno.h>
 #include <signal.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -17,8 +16,8 @@
 
 #define FIRST_WAIT_MS 250 /* at most, for the log's end, when a handle begins to follow */
 
-_Static_assert(CLOG_RECORD_SIZE_MAX == SERVICE_RECORD_SIZE_MAX, "what is told is true");
-_Static_assert(CLOG_SENTENCE_SIZE == CLOG_ERROR_TEXT_SIZE, "a sentence fits");
+static_assert(CLOG_RECORD_SIZE_MAX == SERVICE_RECORD_SIZE_MAX, "what is told is true");
+static_assert(CLOG_SENTENCE_SIZE == CLOG_ERROR_TEXT_SIZE, "a sentence fits");
 
 /* ---- Signals ---- */
 

@@ -6,8 +6,8 @@
 
 #define ATTRIBUTES_OVERHEAD 4u /* the message's extra bytes for each record, in a batch with attributes */
 
-_Static_assert(CLOG_HEADERS_MAX == SERVICE_HEADERS_MAX, "all headers fit");
-_Static_assert(CLOG_ANYWHERE == SERVICE_ANYWHERE, "it is passed on");
+static_assert(CLOG_HEADERS_MAX == SERVICE_HEADERS_MAX, "all headers fit");
+static_assert(CLOG_ANYWHERE == SERVICE_ANYWHERE, "it is passed on");
 
 /* ---- Appending ---- */
 

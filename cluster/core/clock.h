@@ -23,7 +23,6 @@
 #ifndef CLOG_CLUSTER_CORE_CLOCK_H
 #define CLOG_CLUSTER_CORE_CLOCK_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

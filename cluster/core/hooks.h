@@ -3,7 +3,6 @@
 #ifndef CLOG_CLUSTER_CORE_HOOKS_H
 #define CLOG_CLUSTER_CORE_HOOKS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct cluster;

@@ -9,7 +9,6 @@
 #ifndef CLOG_CLUSTER_DATA_BIRTH_H
 #define CLOG_CLUSTER_DATA_BIRTH_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct clog_error;

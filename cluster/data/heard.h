@@ -4,7 +4,6 @@
 #ifndef CLOG_CLUSTER_DATA_HEARD_H
 #define CLOG_CLUSTER_DATA_HEARD_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #define HEARD_LOOK_MS 1000u /* the interval between checks for a leader */

@@ -3,7 +3,6 @@
 #ifndef CLOG_CLUSTER_DATA_HINT_H
 #define CLOG_CLUSTER_DATA_HINT_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -73,7 +73,7 @@ int identity_peek(struct identity *identity, struct log_disk *disk, const char *
 void identity_encode(const struct identity *identity, unsigned char bytes[IDENTITY_SIZE])
 {
 	struct identity_value value = {.id = htole64(identity->id)};
-	_Static_assert(sizeof value == IDENTITY_SIZE, "it has no gaps");
+	static_assert(sizeof value == IDENTITY_SIZE, "it has no gaps");
 	memcpy(value.name, identity->name, sizeof value.name);
 	memcpy(value.cluster, identity->cluster, sizeof value.cluster);
 	memcpy(bytes, &value, sizeof value);

@@ -27,7 +27,7 @@ enum lock_kind {
 	/* From the leader, and only to a member that has LOCKS_KNOWS_BREAKS in its reports. */
 	LOCK_BROKEN,
 };
-_Static_assert(LOCK_BROKEN == 15, "other versions use these numbers: add new ones at the end");
+static_assert(LOCK_BROKEN == 15, "other versions use these numbers: add new ones at the end");
 
 struct lock_row {
 	enum lock_kind kind;

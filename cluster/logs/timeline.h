@@ -4,7 +4,6 @@
 #ifndef CLOG_CLUSTER_LOGS_TIMELINE_H
 #define CLOG_CLUSTER_LOGS_TIMELINE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

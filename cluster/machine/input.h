@@ -2,7 +2,6 @@
 #ifndef CLOG_CLUSTER_MACHINE_INPUT_H
 #define CLOG_CLUSTER_MACHINE_INPUT_H
 
-#include <stdbool.h>
 #include <string.h>
 
 struct input {

@@ -6,7 +6,6 @@
 #ifndef CLOG_CLUSTER_MACHINE_NAMES_H
 #define CLOG_CLUSTER_MACHINE_NAMES_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /* Whether a name has 1 to 63 characters of [A-Za-z0-9._-], and does not begin with a dot. */

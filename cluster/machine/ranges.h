@@ -11,7 +11,6 @@
 #ifndef CLOG_CLUSTER_MACHINE_RANGES_H
 #define CLOG_CLUSTER_MACHINE_RANGES_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

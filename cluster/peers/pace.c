@@ -4,7 +4,7 @@
 
 #define LATENCY_NS_MAX 10000000000u /* longer latencies are ignored: they mean that the clock jumped */
 #define MIB (1U << 20)
-_Static_assert(MIB <= CLUSTER_PIECE_SIZE, "a piece fits a message");
+static_assert(MIB <= CLUSTER_PIECE_SIZE, "a piece fits a message");
 
 void pace_note(struct pace *pace, uint64_t now_ms, uint64_t latency_ns, size_t size)
 {

@@ -9,7 +9,6 @@
 #ifndef CLOG_CLUSTER_PEERS_PACE_H
 #define CLOG_CLUSTER_PEERS_PACE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -95,7 +95,7 @@ struct message;
  * (as UPDATE_HAS, UPDATE_STAYS, UPDATE_UNSEEN), and keeps its id until then or until the epoch ends. So only a faulty
  * member gets this far. The leader then demands a new epoch, which describes each take once and so loses nothing. */
 #define DISPATCH_DEFERRED_MAX (4U * SERVICE_TAKES_MAX)
-_Static_assert(3 * POOL_CAPACITY(SERVICE_TAKES_MAX) <= DISPATCH_DEFERRED_MAX, "also with the reserve of takes");
+static_assert(3 * POOL_CAPACITY(SERVICE_TAKES_MAX) <= DISPATCH_DEFERRED_MAX, "also with the reserve of takes");
 
 /* The ids of a member's takes differ modulo this number. A leader before version 0.6.0 has only SERVICE_TAKES_MAX
  * slots. So the member uses the upper half only for *extra* takes, which come while the lower half is full, and never

@@ -6,7 +6,6 @@
 #ifndef CLOG_CLUSTER_QUEUE_TIMETABLE_H
 #define CLOG_CLUSTER_QUEUE_TIMETABLE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /* A record of a work queue that waits for another attempt, or for its due time. retry.c interprets the fields. */

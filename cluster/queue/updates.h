@@ -28,7 +28,7 @@ enum update_kind {
 	 * and grant are the cause, since_ns and pause_ns of its slip. */
 	UPDATE_FAILING,
 };
-_Static_assert(UPDATE_FAILING == 11, "other versions use these numbers: add new ones at the end");
+static_assert(UPDATE_FAILING == 11, "other versions use these numbers: add new ones at the end");
 
 struct update {
 	enum update_kind kind;

@@ -6,7 +6,6 @@
 
 #include "cluster/verdict.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -5,7 +5,6 @@
 
 #include "base/buffer/buffer.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct session_head {

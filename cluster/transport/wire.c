@@ -14,7 +14,7 @@
 
 struct arena {
 	size_t used;
-	_Alignas(16) unsigned char bytes[4096];
+	alignas(16) unsigned char bytes[4096];
 };
 
 static void *arena_alloc(void *arg, size_t size)

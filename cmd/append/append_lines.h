@@ -2,7 +2,6 @@
 #ifndef CLOG_CMD_APPEND_APPEND_LINES_H
 #define CLOG_CMD_APPEND_APPEND_LINES_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

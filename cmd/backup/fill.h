@@ -5,7 +5,6 @@
 #include "log/blocks.h"
 
 #include <pthread.h>
-#include <stdbool.h>
 #include <stddef.h>
 
 struct clog_error;

@@ -13,7 +13,6 @@
 #include "cmd/tool/usage.h"
 
 #include <getopt.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

@@ -160,8 +160,8 @@ static int take_words(struct plan *plan, int argc, char *argv[], struct clog_err
 /* Writes HOST:PORT of each member, with commas between. Returns text. */
 static const char *list_addresses(const struct plan *plan, enum port port, char text[static CLIENT_FILES_BROKERS_SIZE])
 {
-	_Static_assert(OPTIONS_JOIN_MAX * (sizeof plan->members->place + sizeof ":65535") <= CLIENT_FILES_BROKERS_SIZE,
-	               "all addresses fit");
+	static_assert(OPTIONS_JOIN_MAX * (sizeof plan->members->place + sizeof ":65535") <= CLIENT_FILES_BROKERS_SIZE,
+	              "all addresses fit");
 	size_t size = 0;
 	for (const struct member *member = plan->members; member < plan->members + plan->count; member++)
 		size += (size_t)snprintf(text + size, CLIENT_FILES_BROKERS_SIZE - size, "%s%s:%u", size > 0 ? "," : "",

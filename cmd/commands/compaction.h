@@ -2,8 +2,6 @@
 #ifndef CLOG_CMD_COMMANDS_COMPACTION_H
 #define CLOG_CMD_COMMANDS_COMPACTION_H
 
-#include <stdbool.h>
-
 struct clog_error;
 struct target;
 

@@ -5,8 +5,6 @@
 
 #include "cmd/tool/syntax.h"
 
-#include <stdbool.h>
-
 struct clog_error;
 struct target;
 

@@ -4,7 +4,7 @@
 #include <stddef.h>
 
 #define STEP_BITS 7u
-_Static_assert(1u << STEP_BITS == HISTOGRAM_STEPS, "a power of two");
+static_assert(1u << STEP_BITS == HISTOGRAM_STEPS, "a power of two");
 
 static size_t bucket_of(uint64_t value)
 {

@@ -4,7 +4,6 @@
 
 #include "cmd/commands/histogram.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct clog_error;

@@ -2,8 +2,6 @@
 #ifndef CLOG_CMD_COMMANDS_LOG_LIST_H
 #define CLOG_CMD_COMMANDS_LOG_LIST_H
 
-#include <stdbool.h>
-
 struct clog_error;
 struct target;
 

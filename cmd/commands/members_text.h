@@ -5,8 +5,6 @@
 #include "base/json_out/json_out.h"
 #include "service/service.h"
 
-#include <stdbool.h>
-
 struct clog_error;
 struct remote;
 struct target;

@@ -4,7 +4,6 @@
 
 #include "cmd/tool/record_text.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct target;

@@ -20,7 +20,6 @@
 #include "service/readers/shift.h"
 
 #include <linux/fuse.h>
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
 

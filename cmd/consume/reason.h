@@ -8,7 +8,6 @@
 
 #include "service/readers/words.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #define REASON_LINE_SIZE 1024U       /* bytes of a line that are looked at, the NUL included */

@@ -5,7 +5,6 @@
 #ifndef CLOG_CMD_CONSUME_SIDECAR_H
 #define CLOG_CMD_CONSUME_SIDECAR_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <sys/types.h>
 

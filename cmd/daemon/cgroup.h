@@ -3,7 +3,6 @@
 #define CLOG_CMD_DAEMON_CGROUP_H
 
 #include <limits.h>
-#include <stdbool.h>
 #include <stddef.h>
 
 struct cgroup {

@@ -440,7 +440,7 @@ static int run(struct clogd *clogd)
 	}
 	uv_run(&clogd->loop, UV_RUN_DEFAULT);
 	http_free(clogd->http);
-	const int left __attribute__((unused)) = uv_loop_close(&clogd->loop);
+	[[maybe_unused]] const int left = uv_loop_close(&clogd->loop);
 	assert(left == 0);
 	if (clogd->up)
 		observe_event(OBSERVE_INFO, "stopped", OBSERVE_NUMBER("status", (uint64_t)clogd->status));

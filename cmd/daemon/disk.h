@@ -2,8 +2,6 @@
 #ifndef CLOG_CMD_DAEMON_DISK_H
 #define CLOG_CMD_DAEMON_DISK_H
 
-#include <stdbool.h>
-
 #include <uv.h>
 
 struct service;

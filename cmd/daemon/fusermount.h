@@ -2,8 +2,6 @@
 #ifndef CLOG_CMD_DAEMON_FUSERMOUNT_H
 #define CLOG_CMD_DAEMON_FUSERMOUNT_H
 
-#include <stdbool.h>
-
 struct clog_error;
 
 /* Returns 0 if mounting would be permitted, else -EPERM or -EACCES with a message. `served` means that the running

@@ -8,7 +8,6 @@
 
 #include <fcntl.h>
 #include <malloc.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdio.h>
 #include <stdlib.h>

@@ -9,7 +9,7 @@
 
 #define RESERVED (CLUSTER_LOG_DESCRIPTORS + CLUSTER_PEER_DESCRIPTORS)
 #define WANTED (RESERVED + CHANNELS_DESCRIPTORS)
-_Static_assert(CHANNELS_LENT_DESCRIPTORS <= CLUSTER_PEER_DESCRIPTORS, "clients never get the log's descriptors");
+static_assert(CHANNELS_LENT_DESCRIPTORS <= CLUSTER_PEER_DESCRIPTORS, "clients never get the log's descriptors");
 
 static void tell_refused(uint64_t count)
 {

@@ -5,7 +5,6 @@
 #include "cmd/lifecycle/handover.h"
 #include "cmd/options/config.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 
 struct auth_policy;

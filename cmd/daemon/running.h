@@ -3,7 +3,6 @@
 #ifndef CLOG_CMD_DAEMON_RUNNING_H
 #define CLOG_CMD_DAEMON_RUNNING_H
 
-#include <stdbool.h>
 #include <sys/types.h>
 
 #define RUNNING_WORDS_SIZE_MAX (4u << 20) /* the most bytes read of a process's arguments or environment */

@@ -16,7 +16,6 @@
 #include "cmd/options/config.h"
 #include "fs/fs.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

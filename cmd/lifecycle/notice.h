@@ -5,7 +5,6 @@
 #ifndef CLOG_CMD_LIFECYCLE_NOTICE_H
 #define CLOG_CMD_LIFECYCLE_NOTICE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <sys/types.h>
 

@@ -5,8 +5,6 @@
 
 #include "service/service.h"
 
-#include <stdbool.h>
-
 #include <uv.h>
 
 struct notify {

@@ -5,8 +5,6 @@
 #ifndef CLOG_CMD_LIFECYCLE_SIGNALS_H
 #define CLOG_CMD_LIFECYCLE_SIGNALS_H
 
-#include <stdbool.h>
-
 #include <uv.h>
 
 struct clog_error;

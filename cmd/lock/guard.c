@@ -78,7 +78,7 @@ static bool arm_tripwire(const struct watch *watch)
 	return close(watch->tripwire[0]) == 0 && close(watch->tripwire[1]) == 0;
 }
 
-static _Noreturn void become_command(const struct watch *watch, char *const command[])
+[[noreturn]] static void become_command(const struct watch *watch, char *const command[])
 {
 	char fence[24];
 	struct clog_error err;
@@ -311,7 +311,7 @@ static void supervise(struct watch *watch)
 	report(watch, GUARD_ALL_ENDED, watch->status);
 }
 
-static _Noreturn void become_guard(int socket, char *const command[], bool waits_for_all)
+[[noreturn]] static void become_guard(int socket, char *const command[], bool waits_for_all)
 {
 	struct watch watch = {.socket = socket, .waits_for_all = waits_for_all};
 	sigset_t all;

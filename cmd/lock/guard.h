@@ -22,7 +22,6 @@
 #ifndef CLOG_CMD_LOCK_GUARD_H
 #define CLOG_CMD_LOCK_GUARD_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
 

@@ -6,7 +6,6 @@
 #ifndef CLOG_CMD_LOCK_LOCKED_H
 #define CLOG_CMD_LOCK_LOCKED_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct clog_error;

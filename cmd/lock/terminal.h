@@ -5,7 +5,6 @@
 #ifndef CLOG_CMD_LOCK_TERMINAL_H
 #define CLOG_CMD_LOCK_TERMINAL_H
 
-#include <stdbool.h>
 #include <sys/types.h>
 
 struct terminal {

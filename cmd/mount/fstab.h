@@ -7,8 +7,6 @@
 #ifndef CLOG_CMD_MOUNT_FSTAB_H
 #define CLOG_CMD_MOUNT_FSTAB_H
 
-#include <stdbool.h>
-
 struct clog_error;
 
 /* Whether the command line is `clog SERVERS DIR -o OPTIONS`. The caller checks that SERVERS is not a command. */

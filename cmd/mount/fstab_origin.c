@@ -6,7 +6,6 @@
 #include <getopt.h>
 #include <glob.h>
 #include <mntent.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

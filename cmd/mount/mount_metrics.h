@@ -4,7 +4,6 @@
 #ifndef CLOG_CMD_MOUNT_MOUNT_METRICS_H
 #define CLOG_CMD_MOUNT_MOUNT_METRICS_H
 
-#include <stdbool.h>
 #include <sys/queue.h>
 #include <uv.h>
 

@@ -6,8 +6,6 @@
 #ifndef CLOG_CMD_MOUNT_MOUNT_WAIT_H
 #define CLOG_CMD_MOUNT_MOUNT_WAIT_H
 
-#include <stdbool.h>
-
 /* Whether systemd waits for this process: as a service that reports its readiness, or as part of a mount unit. */
 bool mount_wait_is_usual(void);
 /* Tells systemd why the mount is waiting, and extends its start timeout by enough for another attempt to connect. */

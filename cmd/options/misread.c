@@ -3,7 +3,6 @@
 #include "base/error/error.h"
 
 #include <errno.h>
-#include <stdbool.h>
 #include <string.h>
 
 #include <yaml.h>

@@ -2,7 +2,6 @@
 #ifndef CLOG_CMD_OPTIONS_OPTIONS_H
 #define CLOG_CMD_OPTIONS_OPTIONS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <sys/types.h>

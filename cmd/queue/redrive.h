@@ -2,7 +2,6 @@
 #ifndef CLOG_CMD_QUEUE_REDRIVE_H
 #define CLOG_CMD_QUEUE_REDRIVE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct clog_error;

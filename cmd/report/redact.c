@@ -1,6 +1,5 @@
 #include "cmd/report/redact.h"
 
-#include <stdbool.h>
 #include <string.h>
 
 static bool is_among(const char *word, size_t size, const char *const *list)

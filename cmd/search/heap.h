@@ -2,7 +2,6 @@
 #ifndef CLOG_CMD_SEARCH_HEAP_H
 #define CLOG_CMD_SEARCH_HEAP_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

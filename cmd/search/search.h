@@ -12,7 +12,6 @@
 #ifndef CLOG_CMD_SEARCH_SEARCH_H
 #define CLOG_CMD_SEARCH_SEARCH_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct clog_error;

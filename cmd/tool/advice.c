@@ -4,7 +4,6 @@
 #include "cmd/tool/clog.h"
 #include "cmd/tool/remote.h"
 
-#include <stdbool.h>
 #include <string.h>
 
 #define LOG "{log}"

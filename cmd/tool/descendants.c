@@ -72,7 +72,7 @@ int descendants_signal(pid_t root, int number, pid_t spared, pid_t *denied)
 {
 	struct buffer buffer = {0};
 	const int rc = list_processes(&buffer);
-	struct process *const table = (void *)buffer.data;
+	struct process *const table = buffer.data;
 	const size_t count = rc == 0 ? gather(table, buffer.size / sizeof *table, root) : 0;
 	for (size_t i = 0; i < count; i++) {
 		if (spared != 0 && getpgid(table[i].pid) == spared)

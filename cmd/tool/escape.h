@@ -5,7 +5,6 @@
 #ifndef CLOG_CMD_TOOL_ESCAPE_H
 #define CLOG_CMD_TOOL_ESCAPE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #define ESCAPE_GROWTH_MAX 6u /* the most bytes of output for one byte of input */

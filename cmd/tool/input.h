@@ -2,7 +2,6 @@
 #ifndef CLOG_CMD_TOOL_INPUT_H
 #define CLOG_CMD_TOOL_INPUT_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <sys/types.h>
 #include <uv.h>

@@ -2,8 +2,6 @@
 #ifndef CLOG_CMD_TOOL_NEARBY_H
 #define CLOG_CMD_TOOL_NEARBY_H
 
-#include <stdbool.h>
-
 struct clog_error;
 
 #define NEARBY_SERVERS_SIZE 1200u /* bytes of a list of LOCAL_MEMBERS_MAX local addresses */

@@ -2,7 +2,6 @@
 #ifndef CLOG_CMD_TOOL_NUMBERS_H
 #define CLOG_CMD_TOOL_NUMBERS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct clog_error;

@@ -2,7 +2,6 @@
 #ifndef CLOG_CMD_TOOL_OUTPUT_H
 #define CLOG_CMD_TOOL_OUTPUT_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 struct clog_error;

@@ -5,7 +5,6 @@
 #include "base/buffer/buffer.h"
 #include "service/cursor.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <uv.h>
 

@@ -6,7 +6,6 @@
 #include "cmd/tool/nearby.h"
 #include "service/readers/readers.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <uv.h>
 

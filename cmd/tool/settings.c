@@ -6,7 +6,6 @@
 #include "cmd/tool/remote.h"
 
 #include <errno.h>
-#include <stdbool.h>
 #include <string.h>
 
 struct question {

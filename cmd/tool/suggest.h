@@ -2,8 +2,6 @@
 #ifndef CLOG_CMD_TOOL_SUGGEST_H
 #define CLOG_CMD_TOOL_SUGGEST_H
 
-#include <stdbool.h>
-
 #define SUGGEST_SIZE 32u /* the longest word that is compared or suggested, including its NUL */
 
 /* Whether the typed word is clog's word, or what other programs call the same thing. */

@@ -5,7 +5,6 @@
 #include "cmd/tool/output.h"
 #include "cmd/tool/report.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <string.h>
 

@@ -3,7 +3,6 @@
 #define CLOG_CMD_TOOL_SYNTAX_H
 
 #include <getopt.h>
-#include <stdbool.h>
 
 enum syntax_command {
 #define COMMAND(id, ...) COMMAND_##id,

@@ -5,8 +5,6 @@
 #include "client/client.h"
 #include "cmd/tool/early.h"
 
-#include <stdbool.h>
-
 struct clog_error;
 
 #define TARGET_SERVERS "127.0.0.1:" CLIENT_PORT /* default */

@@ -18,7 +18,7 @@ struct sum {
 };
 
 /* The metrics and `clog status` are those of the process, which may have several mounts. */
-static _Thread_local struct backlog files;
+static thread_local struct backlog files;
 
 struct backlog *backlog_files(void)
 {
@@ -57,7 +57,7 @@ static void report(struct timer *timer)
 
 const char *buffered_notice(void)
 {
-	static _Thread_local char text[BUFFERED_NOTICE_SIZE];
+	static thread_local char text[BUFFERED_NOTICE_SIZE];
 	const struct sum sum = sum_of_all();
 	text[0] = '\0';
 	if (sum.age_ms >= NOTICE_MS)

@@ -11,7 +11,6 @@
 #include "base/buffer/buffer.h"
 #include "service/append.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #define LINE_QUEUE_BATCH_SIZE (1U << 20)                   /* the most bytes in a batch */

@@ -52,7 +52,7 @@ static bool has_thread(pid_t process, pid_t thread)
 pid_t caller_process(pid_t caller)
 {
 	/* Cache each thread's process id: verifying it is far faster than reading /proc for each record of a worker. */
-	static _Thread_local pid_t guesses[PROCESS_GUESSES];
+	static thread_local pid_t guesses[PROCESS_GUESSES];
 	pid_t *const guess = &guesses[(size_t)caller % PROCESS_GUESSES];
 	struct process_status status;
 	if (*guess == 0 || !has_thread(*guess, caller))

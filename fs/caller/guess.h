@@ -6,7 +6,6 @@
 #ifndef CLOG_FS_CALLER_GUESS_H
 #define CLOG_FS_CALLER_GUESS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /* A fact that may be unknown, because reading it needs the right to trace the process, or a recent kernel. */

@@ -72,7 +72,7 @@ bool process_status_now(pid_t caller, struct process_status *status)
 
 /* ---- The caller at hand ---- */
 
-static _Thread_local struct held {
+static thread_local struct held {
 	pid_t caller;
 	uint64_t request;
 	bool is_served, has_status;

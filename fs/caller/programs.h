@@ -6,8 +6,6 @@
 #ifndef CLOG_FS_CALLER_PROGRAMS_H
 #define CLOG_FS_CALLER_PROGRAMS_H
 
-#include <stdbool.h>
-
 enum program_habit {
 	PROGRAM_RECREATES,  /* mv, cp: deletes a file in order to create it again (caller/movers.h) */
 	PROGRAM_REMOVES,    /* rm: may treat ENOENT as success, and creates nothing (keys/move.c) */

@@ -5,7 +5,6 @@
 #ifndef CLOG_FS_CORE_TIMER_H
 #define CLOG_FS_CORE_TIMER_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <uv.h>

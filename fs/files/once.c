@@ -17,7 +17,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-_Static_assert(NAME_MAX <= SERVICE_ID_SIZE_MAX, "every name is an id");
+static_assert(NAME_MAX <= SERVICE_ID_SIZE_MAX, "every name is an id");
 
 #define HOLE                                                                                                           \
 	"a record must be the whole file, in one write, but this file has a hole or was truncated; copy a sparse "     \

@@ -2,7 +2,6 @@
 #ifndef CLOG_FS_FILES_SKIP_TEXT_H
 #define CLOG_FS_FILES_SKIP_TEXT_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

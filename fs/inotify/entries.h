@@ -6,7 +6,6 @@
 #ifndef CLOG_FS_INOTIFY_ENTRIES_H
 #define CLOG_FS_INOTIFY_ENTRIES_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <sys/queue.h>

@@ -8,7 +8,6 @@
 #include "service/logs.h"
 
 #include <limits.h>
-#include <stdbool.h>
 #include <sys/types.h>
 
 #define TOUCHER_NAME "clog-inotify"

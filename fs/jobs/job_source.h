@@ -188,7 +188,7 @@ void job_callers_finish(struct job *job);
 /* ---- job_take.c ---- */
 
 /* Whether the file has a record, or is reclaiming it after a restart, and the worker has not replied yet. */
-bool job_take_is_unanswered(const struct job *job);
+bool job_take_is_unanswered(const struct job *any);
 /* For an unanswered record: restart its timeout; or hand it back, after which only a late `ok` can succeed. */
 void job_take_extend(struct job *any);
 void job_take_give_up(struct job *any, enum service_take_end how);

@@ -78,7 +78,7 @@ void keys_announce(struct fs *fs, uint32_t log, struct service_bytes key, bool e
 uint64_t keys_some_node(struct fs *fs, uint32_t log, struct service_bytes key);
 /* Gives the attributes of a key's node, with the owner that the kernel last saw, since a user's utimensat(2) may be
  * about to check that. False if the node is unknown. */
-bool keys_node_attr(const struct fs *fs, uint64_t node, struct stat *attr);
+bool keys_node_attr(const struct fs *fs, uint64_t id, struct stat *attr);
 /* Whether the log may have key nodes. The kernel can forget keys/ itself while one of those is watched. */
 bool keys_has_nodes(const struct fs *fs, uint32_t log);
 /* Calls cb for each of the log's key nodes, with its last known version. cb must not add or free nodes. */

@@ -279,7 +279,7 @@ struct saved {
 	struct key_node_state state;
 	uint32_t key_size, content_size;
 };
-_Static_assert(KEYS_CALLERS == 256, "other versions read so many");
+static_assert(KEYS_CALLERS == 256, "other versions read so many");
 FORMAT(key_caller, 40, AT(until_ms, 0) && AT(written, 8) && AT(size, 16) && AT(deleted, 24) && AT(process, 32) &&
        AT(has_read, 36) && AT(is_unstored, 37));
 FORMAT(key_node_state, 80, AT(id, 0) && AT(lookups, 8) && AT(condition, 16) && AT(used_ms, 24) && AT(creator, 32) &&

@@ -12,8 +12,8 @@
 
 #define PIECE_SIZE sizeof(((struct keep_file *)NULL)->lock_key)
 
-_Static_assert(KEEP_LOCK_PIECES *PIECE_SIZE >= SERVICE_LOCK_KEY_MAX && SERVICE_LOCK_KEY_MAX <= UINT8_MAX,
-               "every key fits");
+static_assert(KEEP_LOCK_PIECES * PIECE_SIZE >= SERVICE_LOCK_KEY_MAX && SERVICE_LOCK_KEY_MAX <= UINT8_MAX,
+              "every key fits");
 
 static size_t piece_count(size_t key_size)
 {

@@ -12,11 +12,11 @@
 
 #define AT(field, offset) (offsetof(layout, field) == (offset))
 #define FORMAT(name, size, fields)                                                                                     \
-	__attribute__((unused)) static inline void format_of_##name(void)                                              \
+	[[maybe_unused]] static inline void format_of_##name(void)                                                     \
 	{                                                                                                              \
 		typedef struct name layout;                                                                            \
-		_Static_assert(sizeof(void *) != 8 || (sizeof(layout) == (size) && (fields)),                          \
-		               "other versions read struct " #name);                                                   \
+		static_assert(sizeof(void *) != 8 || (sizeof(layout) == (size) && (fields)),                           \
+		              "other versions read struct " #name);                                                    \
 	}                                                                                                              \
 	struct name
 

@@ -2,6 +2,7 @@
 
 #include "base/pool/pool.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <stdatomic.h>
 #include <stdlib.h>
@@ -21,8 +22,8 @@ static const struct pool_rule windows_rule = {
 #define WINDOWS_SIZE (KEEP_WINDOWS_MAX * sizeof(uint64_t))
 #define WINDOWED_SIZE (MAPPED_SIZE + WINDOWS_SIZE)
 #define EXTENDED_SIZE (WINDOWED_SIZE + (KEEP_SLOTS_MAX - KEEP_FILES_MAX) * sizeof(struct keep_file))
-_Static_assert(EXTENDED_SIZE - WINDOWED_SIZE >= WINDOWS_SIZE, "the two places of the windows do not overlap");
-_Static_assert(sizeof(struct keep_head) % _Alignof(struct keep_file) == 0, "the files follow the head");
+static_assert(EXTENDED_SIZE - WINDOWED_SIZE >= WINDOWS_SIZE, "the two places of the windows do not overlap");
+static_assert(sizeof(struct keep_head) % alignof(struct keep_file) == 0, "the files follow the head");
 
 static uint32_t slot_count(uint32_t version)
 {
@@ -57,6 +58,7 @@ int keep_create(struct keep *keep)
 		close(fd);
 		return rc;
 	}
+	assert(keep->head != NULL);
 	memcpy(keep->head->magic, magic, sizeof magic);
 	keep->head->version = KEEP_VERSION;
 	keep->head->end = MAPPED_SIZE;

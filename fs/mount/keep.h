@@ -8,7 +8,6 @@
 
 #include "fs/mount/format.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -237,7 +236,7 @@ struct keep_head {
 	char asked[KEEP_PATH_SIZE];     /* the mount point, as the options spell it */
 	char path[KEEP_PATH_SIZE];      /* the mount point's resolved path */
 };
-_Static_assert(KEEP_FILES_MAX == 262144 && KEEP_WINDOWS_MAX == 1048576, "other versions map these tables");
+static_assert(KEEP_FILES_MAX == 262144 && KEEP_WINDOWS_MAX == 1048576, "other versions map these tables");
 FORMAT(keep_head, 8784, AT(magic, 0) && AT(version, 8) && AT(file_end, 12) && AT(lookups, 16) && AT(end, 24) &&
        AT(waiting, 32) && AT(waiting_size, 40) && AT(ended, 48) && AT(flags, 52) && AT(made, 56) && AT(guarded, 60) &&
        AT(placed, 64) && AT(init_size, 68) && AT(answer_size, 72) && AT(init, 76) && AT(has_passthrough, 324) &&

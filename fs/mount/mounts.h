@@ -2,8 +2,6 @@
 #ifndef CLOG_FS_MOUNT_MOUNTS_H
 #define CLOG_FS_MOUNT_MOUNTS_H
 
-#include <stdbool.h>
-
 struct mount {
 	char type[64];    /* of the filesystem: "fuse.clog", "ext4" */
 	char source[256]; /* what is mounted, cut where it is longer */

@@ -7,8 +7,6 @@
 #ifndef CLOG_FS_MOUNT_PLACEHOLDER_H
 #define CLOG_FS_MOUNT_PLACEHOLDER_H
 
-#include <stdbool.h>
-
 /* Whether this name in the open folder is one of our dangling links. */
 bool placeholder_is(int folder, const char *name);
 /* Creates the placeholder links in an open folder. Returns 1, or 0 if all were there already, or -EEXIST if another

@@ -70,8 +70,8 @@ void known_change_link(struct spool_log *log, const char *name, const char *text
 
 /* ---- Descriptions ---- */
 
-_Static_assert(SERVICE_LOG_NAME_SIZE + (3 + SPOOL_USERS_MAX) * sizeof "18446744073709551615" <= DIRECTORY_TEXT_SIZE,
-               "a description fits its link");
+static_assert(SERVICE_LOG_NAME_SIZE + (3 + SPOOL_USERS_MAX) * sizeof "18446744073709551615" <= DIRECTORY_TEXT_SIZE,
+              "a description fits its link");
 
 void known_print(const struct about *about, char text[DIRECTORY_TEXT_SIZE])
 {

@@ -3,7 +3,6 @@
 #define CLOG_FS_SPOOL_LANE_H
 
 #include <pthread.h>
-#include <stdbool.h>
 #include <sys/queue.h>
 #include <uv.h>
 

@@ -167,7 +167,7 @@ static void take_resting(struct spool *spool, const struct resting *resting)
 static void read_events(uv_poll_t *poll, int status, int events)
 {
 	struct spool *const spool = poll->data;
-	_Alignas(struct inotify_event) char bytes[16 * (sizeof(struct inotify_event) + NAME_MAX + 1)];
+	alignas(struct inotify_event) char bytes[16 * (sizeof(struct inotify_event) + NAME_MAX + 1)];
 	(void)status, (void)events;
 	const ssize_t size = read(spool->inotify, bytes, sizeof bytes);
 	for (ssize_t at = 0; at < size;) {

@@ -173,7 +173,7 @@ static void add_mode(const struct spool *spool, char text[static SPOOL_STATUS_SI
 
 const char *spool_status(void)
 {
-	static _Thread_local char text[SPOOL_STATUS_SIZE];
+	static thread_local char text[SPOOL_STATUS_SIZE];
 	const struct spool *const spool = spool_of_thread();
 	unsigned count = 0;
 	text[0] = '\0';

@@ -11,7 +11,7 @@
 #define MS_NS UINT64_C(1000000)
 #define NEEDS "passthrough needs "
 
-static _Thread_local struct spool *of_thread;
+static thread_local struct spool *of_thread;
 
 struct spool *spool_of_thread(void)
 {

@@ -31,7 +31,6 @@
 #ifndef CLOG_FS_SPOOL_SPOOL_H
 #define CLOG_FS_SPOOL_SPOOL_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/queue.h>
 

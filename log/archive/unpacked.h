@@ -4,7 +4,6 @@
 #ifndef CLOG_LOG_ARCHIVE_UNPACKED_H
 #define CLOG_LOG_ARCHIVE_UNPACKED_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -36,7 +36,7 @@ enum store_end {
 	STORE_SHORTENED,  /* the end of a file that was longer, or a near mark that is lost */
 	STORE_UNREADABLE, /* a page that could not be read, or a damaged write; or the mark's page was unreadable */
 };
-_Static_assert(STORE_UNREADABLE == 3, "other versions use these numbers, and the next bit is the flag near");
+static_assert(STORE_UNREADABLE == 3, "other versions use these numbers, and the next bit is the flag near");
 
 #define STORE_DROPPED_MAX 4U /* dropped frames that a store's history names */
 #define STORE_BLANK_SIZE (32U << 10)

@@ -10,7 +10,7 @@
 #define OVERFLOWS_LEFT 5u      /* copies are refused once the reserve is smaller than this many overflow stores */
 #define PACK_GROWTH_SHARE 256u /* packs exceed their stores' size by less than 1/PACK_GROWTH_SHARE */
 #define FREE_SHARE 64u         /* 1/FREE_SHARE of a segment stays free, even while the reserve is not full */
-_Static_assert(2 * LOG_STATE_SIZE_MAX <= LOG_SEGMENT_SIZE_DEFAULT / 2, "the floor has room for two states (space.h)");
+static_assert(2 * LOG_STATE_SIZE_MAX <= LOG_SEGMENT_SIZE_DEFAULT / 2, "the floor has room for two states (space.h)");
 
 static uint64_t least(uint64_t a, uint64_t b)
 {

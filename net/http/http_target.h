@@ -6,7 +6,6 @@
 #include "net/http/readers/http_receipt.h"
 #include "service/readers/readers.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct clog_error;

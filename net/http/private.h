@@ -24,7 +24,6 @@
 #include "service/gate/gate.h"
 #include "service/readers/letters.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <sys/queue.h>

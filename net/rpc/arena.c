@@ -3,8 +3,6 @@
 #include "base/channel/framing.h"
 
 #include <errno.h>
-#include <stdalign.h>
-#include <stdbool.h>
 #include <stdint.h>
 #include <stdlib.h>
 #include <string.h>

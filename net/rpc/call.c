@@ -293,7 +293,7 @@ void call_begin(struct call *call)
 	const struct method *method = method_find(request->path);
 	char message[RPC_MESSAGE_SIZE];
 	if (request->size > REQUEST_HEADERS_SIZE_MAX) {
-		_Static_assert(REQUEST_HEADERS_SIZE_MAX == 24576, "a sentence names it");
+		static_assert(REQUEST_HEADERS_SIZE_MAX == 24576, "a sentence names it");
 		call_finish(call, STATUS_RESOURCE_EXHAUSTED, REFUSAL_TOO_LARGE,
 		            "request headers too large (at most 24576 bytes)");
 	} else if (!request->post) {

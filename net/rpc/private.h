@@ -19,7 +19,6 @@
 #include "service/readers/readers.h"
 
 #include <nghttp2/nghttp2.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <uv.h>

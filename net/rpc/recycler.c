@@ -1,6 +1,6 @@
 #include "net/rpc/recycler.h"
 
-#include <stdalign.h>
+#include <stdckdint.h>
 #include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
@@ -52,7 +52,7 @@ void *recycler_malloc(size_t size, void *arg)
 void *recycler_calloc(size_t count, size_t size, void *arg)
 {
 	size_t total;
-	void *data = __builtin_mul_overflow(count, size, &total) ? NULL : recycler_malloc(total, arg);
+	void *data = ckd_mul(&total, count, size) ? NULL : recycler_malloc(total, arg);
 	return data == NULL ? NULL : memset(data, 0, total);
 }
 

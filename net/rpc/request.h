@@ -4,7 +4,6 @@
 
 #include "base/trace/trace.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -367,7 +367,7 @@ void gate_worker(const struct gate_caller *caller, uint32_t pid, struct service_
 
 void gate_id(const struct gate_caller *caller, struct service_bytes text, struct service_id *id)
 {
-	_Static_assert(AUTH_TEXT_SIZE <= SERVICE_ID_PRINCIPAL_SIZE, "no name is cut");
+	static_assert(AUTH_TEXT_SIZE <= SERVICE_ID_PRINCIPAL_SIZE, "no name is cut");
 	struct auth_principal principal = caller->principal;
 	if (principal.kind == AUTH_USER) /* a user's name is not always looked up in time */
 		principal.name = NULL;

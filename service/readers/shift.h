@@ -13,7 +13,6 @@
 #ifndef CLOG_SERVICE_READERS_SHIFT_H
 #define CLOG_SERVICE_READERS_SHIFT_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /* The reason of an attempt that fails because its input is in doubt. */

@@ -7,8 +7,6 @@
 
 #include "service/readers/words.h"
 
-#include <stdbool.h>
-
 /* The format level that the first due time, `release TIME` or SERVICE_WAKE raises to. Many waiting jobs do not. */
 #define SERVICE_AGENDA_LEVEL 5U
 /* The most waiting jobs of all readers. A reader may add one while it has fewer than there are free places. */

@@ -6,7 +6,6 @@
 #include "service/text/printable.h"
 
 #include <errno.h>
-#include <stdbool.h>
 #include <string.h>
 
 /* The bytes of a text that are not read yet. */

@@ -10,7 +10,6 @@
 #ifndef CLOG_SERVICE_RECORD_JSON_RECORD_JSON_H
 #define CLOG_SERVICE_RECORD_JSON_RECORD_JSON_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 struct clog_error;

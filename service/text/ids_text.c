@@ -26,6 +26,6 @@ int service_ids_parse(const char *text, size_t size, uint64_t current_ms, uint64
 
 const char *service_ids_print(uint64_t window_ms, char text[SERVICE_IDS_TEXT_SIZE])
 {
-	_Static_assert(SERVICE_IDS_TEXT_SIZE >= SERVICE_DURATION_TEXT_SIZE, "a duration fits");
+	static_assert(SERVICE_IDS_TEXT_SIZE >= SERVICE_DURATION_TEXT_SIZE, "a duration fits");
 	return window_ms == 0 ? "off" : service_duration_print(window_ms * NS_PER_MS, text);
 }

@@ -2,7 +2,6 @@
 #ifndef CLOG_SERVICE_TEXT_PRINTABLE_H
 #define CLOG_SERVICE_TEXT_PRINTABLE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -7,7 +7,6 @@
 #ifndef CLOG_SERVICE_TEXT_TEXT_H
 #define CLOG_SERVICE_TEXT_TEXT_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

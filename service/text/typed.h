@@ -2,8 +2,6 @@
 #ifndef CLOG_SERVICE_TEXT_TYPED_H
 #define CLOG_SERVICE_TEXT_TYPED_H
 
-#include <stdbool.h>
-
 struct clog_error;
 
 /* Turns comments and separators into blanks, in place. A comment runs from a # that begins a word to the end of its

@@ -2,6 +2,7 @@
 #include "service/topics/configs.h"
 
 #include <errno.h>
+#include <stdckdint.h>
 #include <stdlib.h>
 #include <sys/param.h>
 
@@ -36,7 +37,7 @@ bool service_config_read_limit(enum service_config config, const char *value, ui
 	const bool time = config == SERVICE_CONFIG_RETENTION_MS;
 	long long number;
 	const bool valid = read_number(value, &number) && (number >= -1 || !time);
-	if (number < 0 || __builtin_mul_overflow(MAX(number, 1), time ? SERVICE_MS_NS : 1, limit))
+	if (number < 0 || ckd_mul(limit, MAX(number, 1), time ? SERVICE_MS_NS : 1))
 		*limit = 0;
 	return valid;
 }

@@ -75,11 +75,11 @@ enum service_topic_kind {
 	SERVICE_GROUP_REMOVE, /* removes a group's readers */
 	SERVICE_TOPIC_KINDS
 };
-_Static_assert(SERVICE_GROUP_REMOVE == 11, "other versions use these numbers: add new ones at the end");
+static_assert(SERVICE_GROUP_REMOVE == 11, "other versions use these numbers: add new ones at the end");
 
 /* The target of SERVICE_GROUP_MOVE in each partition. The numbers are TopicRequest.Place on the wire. */
 enum service_place { SERVICE_AT_FIRST, SERVICE_AT_END, SERVICE_AT_TIME };
-_Static_assert(SERVICE_AT_TIME == 2, "other versions use these numbers: add new ones at the end");
+static_assert(SERVICE_AT_TIME == 2, "other versions use these numbers: add new ones at the end");
 
 struct service_topic_request {
 	enum service_topic_kind kind;

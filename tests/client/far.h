@@ -7,7 +7,6 @@
 #include "client/client.h"
 #include "service/service.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <uv.h>

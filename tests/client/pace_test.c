@@ -22,10 +22,10 @@ static Clog__V1__WatchRequest__Pace pace_sent; /* in the last request of either 
 
 /* The test is linked with --wrap for these three. */
 struct call;
-__typeof__(table_changes) __wrap_table_changes, __real_table_changes;
+typeof(table_changes) __wrap_table_changes, __real_table_changes;
 const struct method *__wrap_method_find(const char *path), *__real_method_find(const char *path);
 void *__wrap_call_unpack(struct call *call, const ProtobufCMessageDescriptor *type, const void *data, size_t size);
-__typeof__(__wrap_call_unpack) __real_call_unpack;
+typeof(__wrap_call_unpack) __real_call_unpack;
 
 int __wrap_table_changes(struct table *table, const Clog__V1__LogChanges *changes)
 {

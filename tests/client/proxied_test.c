@@ -10,7 +10,6 @@
 #include <nghttp2/nghttp2.h>
 #include <setjmp.h>
 #include <stdarg.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

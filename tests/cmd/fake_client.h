@@ -2,7 +2,6 @@
 #ifndef CLOG_TESTS_CMD_FAKE_CLIENT_H
 #define CLOG_TESTS_CMD_FAKE_CLIENT_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #define FAKE_RECORDS_MAX (1u << 18)

@@ -5,8 +5,6 @@
 #ifndef CLOG_TESTS_DISK_ALLOCATION_H
 #define CLOG_TESTS_DISK_ALLOCATION_H
 
-#include <stdbool.h>
-
 /* From now on the nth allocation (from 1) fails, the ones after it work. nth 0 lets all work. */
 void allocation_fail(unsigned nth);
 /* Whether it has failed since. */

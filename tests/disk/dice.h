@@ -2,7 +2,6 @@
 #ifndef CLOG_TESTS_DISK_DICE_H
 #define CLOG_TESTS_DISK_DICE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -58,7 +58,8 @@ class Compiled(unittest.TestCase):
             rows = pathlib.Path(folder, "net/http/routes.def")
             rows.parent.mkdir(parents=True)
             rows.write_text(f"ROUTE({row})\n")
-            command = [*CC, "-fsyntax-only", "-D_GNU_SOURCE", "-I", folder, "-I.", "net/http/http_route.c"]
+            command = [*CC, "-fsyntax-only", "-std=gnu23", "-D_GNU_SOURCE", "-I", folder, "-I.",
+                       "net/http/http_route.c"]
             return subprocess.run(command, cwd=ROOT, capture_output=True).returncode == 0
 
     def test_a_row_needs_every_column(self):

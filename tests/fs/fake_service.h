@@ -8,7 +8,6 @@
 #include "service/service.h"
 
 #include <pthread.h>
-#include <stdbool.h>
 #include <stdint.h>
 #include <uv.h>
 

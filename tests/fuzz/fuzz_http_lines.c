@@ -1,6 +1,5 @@
 /* Any bytes as gzip, as lines and as JSON to be split. Each record that comes of them is exactly one line. */
 #include <assert.h>
-#include <stdbool.h>
 #include <stdint.h>
 #include <stdlib.h>
 #include <string.h>

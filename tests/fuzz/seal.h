@@ -3,7 +3,6 @@
 #ifndef CLOG_TESTS_FUZZ_SEAL_H
 #define CLOG_TESTS_FUZZ_SEAL_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

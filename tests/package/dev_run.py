@@ -32,7 +32,7 @@ class Run(member.MemberTest):
         self.checkout = self.member.folder
         os.makedirs(self.checkout + "/build/cmd")
         os.mkdir(self.checkout + "/dev")
-        for name in ("run", "deps"):
+        for name in ("run", "deps", "compiler"):
             shutil.copy(f"{HERE}/../../dev/{name}", self.checkout + "/dev")
         for name in ("clogd", "clog"):
             shutil.copy(os.path.join(os.path.dirname(os.environ["CLOGD"]), name), self.checkout + "/build/cmd")

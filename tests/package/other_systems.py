@@ -7,6 +7,7 @@ import unittest
 from gate import ROOT, Scripts
 
 UBUNTU = "ID=ubuntu\nID_LIKE=debian\nVERSION_CODENAME=noble\n"
+DEBIAN_13 = "ID=debian\nVERSION_CODENAME=trixie\n"
 RELATIVES = UBUNTU, 'ID=linuxmint\nID_LIKE="ubuntu debian"\n', "ID=debian\nVERSION_CODENAME=forky\n"
 STEPS = re.search(r"^    git clone.*\n(    .*\n)+", (ROOT / "docs/reference/building.md").read_text(), re.M)[0]
 
@@ -68,6 +69,31 @@ class OtherSystems(Scripts):
             self.assertRegex(said, r"tools are missing.* rdkafka, .*nginx")
             self.assertNotIn("apt-get update", "".join(self.calls))
 
+    def test_clang_is_installed_only_if_no_compiler_is_new_enough(self):
+        self.assertEqual(self.deps(UBUNTU, "clang-22", "clang-22=22.1"), (0, "", ""))
+        for name in "cc", "gcc-16", "clang-22":
+            self.fake("bin/" + name, "exit 1")
+        self.assertEqual(self.deps(DEBIAN_13, "clang-22", "clang-22=22.1"), (0, "", "clang-22"))
+
+    def test_an_old_node_is_named(self):
+        self.fake("bin/node", "exit 1")
+        for release in UBUNTU, DEBIAN_13:
+            _, said, _ = self.deps(release, "", "", "dev/deps")
+            self.assertRegex(said, r"Node\.js.* 26")
+            self.assertNotIn("npm ci", "".join(self.calls))
+
+
+class Compilers(Scripts):
+    def test_an_old_one_is_passed_over_and_refused(self):
+        self.fake("bin/cc", 'exec clang-22 -U__clang_major__ -D__clang_major__=21 -w "$@"')
+        self.fake("bin/gcc-16", "exit 1")
+        self.assertEqual(self.run_there("dev/compiler")[0].stdout, "clang-22\n")
+        self.assertEqual(self.run_there("env", "CC=mine", "dev/compiler")[0].stdout, "mine\n")
+
+        self.fake("bin/cc", '[ "$1" != --version ] || exec echo clang version 21.1.0; exec clang-22 "$@"')
+        done, _ = self.run_there("meson", "setup", "build", ROOT)
+        self.assertIn("clog needs GCC 16 or Clang 22, not clang 21.1.0", done.stdout)
+
 
 class OwnLibraft(Scripts):
     def test_the_build_takes_the_one_that_pkg_config_names(self):
@@ -75,7 +101,7 @@ class OwnLibraft(Scripts):
             own=$(mktemp -d); trap 'rm -r $own' EXIT; echo $own
             cp "$(pkg-config --variable=libdir raft)/libraft.a" "$(pkg-config --variable=includedir raft)/raft.h" $own
             printf '%s\\n' libdir=$own Name:raft Description:raft Version:0.22.1 "Cflags:-I$own" >$own/raft.pc
-            PKG_CONFIG_PATH=$own meson setup -Dtests=false build "{ROOT}" >&2""")
+            CC=$(dev/compiler) PKG_CONFIG_PATH=$own meson setup -Dtests=false build "{ROOT}" >&2""")
         self.assertEqual(done.returncode, 0, done.stderr)
         own, rules = done.stdout.strip(), (self.folder / "build/build.ninja").read_text()
         self.assertEqual(set(re.findall(r"\S*libraft\.\w+|-lraft", rules)), {own + "/libraft.a"})

@@ -263,7 +263,7 @@ bool look_pass_forced(const struct cluster *cluster, uint32_t id)
 }
 
 /* A wake need not make an entry, and its caller may never get an answer. So the linker shows it here. */
-__typeof__(waiting_wake) __real_waiting_wake, __wrap_waiting_wake;
+typeof(waiting_wake) __real_waiting_wake, __wrap_waiting_wake;
 
 int __wrap_waiting_wake(struct cluster *cluster, const struct control *control, const struct readers_row *row,
                         uint64_t *value)

@@ -2,7 +2,6 @@
 #ifndef CLOG_TESTS_SIM_LOOK_H
 #define CLOG_TESTS_SIM_LOOK_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "cluster/machine/machine.h"

@@ -2,7 +2,6 @@
 #ifndef CLOG_TESTS_SIM_SCHEDULE_H
 #define CLOG_TESTS_SIM_SCHEDULE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "tests/disk/dice.h"

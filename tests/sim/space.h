@@ -4,7 +4,6 @@
 #ifndef CLOG_TESTS_SIM_SPACE_H
 #define CLOG_TESTS_SIM_SPACE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct check_append;

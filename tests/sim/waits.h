@@ -6,7 +6,6 @@
 #ifndef CLOG_TESTS_SIM_WAITS_H
 #define CLOG_TESTS_SIM_WAITS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct node;

@@ -323,7 +323,7 @@ def door_comments(source):
         end = item.last
         if re.match(r"#\s*include", item.text):
             shared = False
-        if re.match(r"#\s*(?!define\b)|typedef\b|_Static_assert\b", item.text) or FORWARD.match(item.text):
+        if re.match(r"#\s*(?!define\b)|typedef\b|static_assert\b", item.text) or FORWARD.match(item.text):
             continue
         if not shared and within.isdisjoint(range(item.first, item.last + 1)):
             declared = item.text.split("{")[0].strip()

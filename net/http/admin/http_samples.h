@@ -8,7 +8,6 @@
 #include "base/observe/durations.h"
 #include "service/service.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

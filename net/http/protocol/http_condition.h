@@ -2,7 +2,6 @@
 #ifndef CLOG_NET_HTTP_PROTOCOL_HTTP_CONDITION_H
 #define CLOG_NET_HTTP_PROTOCOL_HTTP_CONDITION_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #define HTTP_DATE_SIZE 30 /* bytes of "Sun, 06 Nov 1994 08:49:37 GMT", the NUL included */

@@ -2,7 +2,6 @@
 #ifndef CLOG_NET_HTTP_PROTOCOL_HTTP_GZIP_H
 #define CLOG_NET_HTTP_PROTOCOL_HTTP_GZIP_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #define ZLIB_CONST

@@ -2,8 +2,6 @@
 #ifndef CLOG_NET_HTTP_PROTOCOL_HTTP_ORIGIN_H
 #define CLOG_NET_HTTP_PROTOCOL_HTTP_ORIGIN_H
 
-#include <stdbool.h>
-
 struct clog_error;
 
 /* The addresses under which clients reach this server. */

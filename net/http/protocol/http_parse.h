@@ -3,7 +3,6 @@
 #ifndef CLOG_NET_HTTP_PROTOCOL_HTTP_PARSE_H
 #define CLOG_NET_HTTP_PROTOCOL_HTTP_PARSE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <sys/types.h>

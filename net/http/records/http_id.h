@@ -5,8 +5,6 @@
 #ifndef CLOG_NET_HTTP_RECORDS_HTTP_ID_H
 #define CLOG_NET_HTTP_RECORDS_HTTP_ID_H
 
-#include <stdbool.h>
-
 struct clog_error;
 struct http_lines;
 struct http_request;

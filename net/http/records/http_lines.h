@@ -2,7 +2,6 @@
 #ifndef CLOG_NET_HTTP_RECORDS_HTTP_LINES_H
 #define CLOG_NET_HTTP_RECORDS_HTTP_LINES_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -7,6 +7,7 @@
 
 #include <errno.h>
 #include <isa-l/crc.h>
+#include <stdckdint.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -89,7 +90,7 @@ static int16_t unpack_record(struct batch_unpacker *unpacker, struct service_byt
 	/* A record's first byte is unused. */
 	struct input input = {(const unsigned char *)bytes.data + 1, (const unsigned char *)bytes.data + bytes.size};
 	service_attributes_init(&attributes);
-	const bool overflows = __builtin_add_overflow(first_ms, take_varint(&input), &time_ms);
+	const bool overflows = ckd_add(&time_ms, first_ms, take_varint(&input));
 	take_varint(&input); /* the offset delta */
 	attributes.key = take_bytes(&input);
 	const struct service_bytes value = take_bytes(&input);
@@ -101,7 +102,7 @@ static int16_t unpack_record(struct batch_unpacker *unpacker, struct service_byt
 	}
 	if (rc == 0 && (input.flawed || headers != 0 || input.at != input.end))
 		return refuse(unpacker, KAFKA_INVALID_RECORD, "a record in the batch is malformed");
-	if (overflows || (time_ms != -1 && __builtin_mul_overflow(time_ms, MS_NS, &attributes.time_ns)))
+	if (overflows || (time_ms != -1 && ckd_mul(&attributes.time_ns, time_ms, MS_NS)))
 		return refuse(unpacker, KAFKA_INVALID_TIMESTAMP,
 		              "invalid record timestamp: the year must be between 1970 and 2554");
 	/* A time_ns of 0 means no timestamp, so store the epoch as 1 ns. */

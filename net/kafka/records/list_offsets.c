@@ -8,6 +8,7 @@
 #include "service/cursor.h"
 
 #include <errno.h>
+#include <stdckdint.h>
 
 #define MS_NS 1000000
 #define SCAN_RANGE_SIZE (256u << 10) /* bytes of one read */
@@ -90,7 +91,7 @@ static void look_at(struct request *request, const char *topic, const struct ask
 		          "unsupported ListOffsets query: only earliest, latest and a timestamp are supported");
 		answer->error = asked->time_ms == HIGHEST ? KAFKA_UNSUPPORTED_VERSION : KAFKA_INVALID_REQUEST;
 	} else {
-		if (__builtin_mul_overflow(asked->time_ms, MS_NS, &since_ns))
+		if (ckd_mul(&since_ns, asked->time_ms, MS_NS))
 			since_ns = UINT64_MAX;
 		listing->answer = answer;
 		listing->read = (struct service_read){

@@ -6,7 +6,6 @@
 #include "service/gate/gate.h"
 #include "service/service.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

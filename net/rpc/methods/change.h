@@ -5,8 +5,6 @@
 #include "proto/clog.pb-c.h"
 #include "service/locks.h"
 
-#include <stdbool.h>
-
 struct call;
 
 /* These fill in a command's arguments: the first from ChangeRetention, the second from SetDelivery or ChangeDelivery.

@@ -18,7 +18,7 @@ static unsigned comparisons;
 
 /* The test is linked with --wrap for both. */
 int __wrap_strcmp(const char *left, const char *right), __real_strcmp(const char *left, const char *right);
-__typeof__(CRYPTO_memcmp) __wrap_CRYPTO_memcmp, __real_CRYPTO_memcmp;
+typeof(CRYPTO_memcmp) __wrap_CRYPTO_memcmp, __real_CRYPTO_memcmp;
 
 int __wrap_strcmp(const char *left, const char *right)
 {

@@ -3,7 +3,6 @@
 #include "base/auth/base64url.h"
 
 #include <assert.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

@@ -26,7 +26,7 @@ static struct clog_error err;
 static unsigned verifications;
 
 /* The test is linked with --wrap=EVP_DigestVerify. */
-__typeof__(EVP_DigestVerify) __wrap_EVP_DigestVerify, __real_EVP_DigestVerify;
+typeof(EVP_DigestVerify) __wrap_EVP_DigestVerify, __real_EVP_DigestVerify;
 
 int __wrap_EVP_DigestVerify(EVP_MD_CTX *context, const unsigned char *signature, size_t signature_size,
                             const unsigned char *data, size_t size)

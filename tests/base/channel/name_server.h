@@ -2,7 +2,6 @@
 #ifndef CLOG_TESTS_BASE_CHANNEL_NAME_SERVER_H
 #define CLOG_TESTS_BASE_CHANNEL_NAME_SERVER_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <uv.h>
 

@@ -10,7 +10,6 @@
 
 static volatile unsigned crossings, arrivals;
 
-/* gcc 12.2 at -O2 drops one side of this comparison if STATE_IN is a macro. */
 static void count(unsigned from, unsigned to)
 {
 	if (STATE_IN(from, SET) != STATE_IN(to, SET))

@@ -110,7 +110,8 @@ class Installed(unittest.TestCase):
 
     def test_the_header_is_c11_and_cplusplus_as_it_is(self):
         include = os.path.dirname(self.find("clog.h"))
-        for words in (["-std=c11", "-x", "c"], ["-std=c++17", "-x", "c++"]):
+        for words in (["-std=c11", "-x", "c"], ["-std=c23", "-x", "c"], ["-std=c++17", "-x", "c++"],
+                      ["-std=c++2b", "-x", "c++"]):
             if "c++" in words and not shutil.which("c++"):
                 continue
             compiler = ["c++"] if "c++" in words else CC
@@ -119,7 +120,7 @@ class Installed(unittest.TestCase):
 
     def test_the_example_does_what_it_shows(self):
         program = os.path.join(self.folder, "example")
-        run(*CC, "-std=c11", "-Wall", "-Wextra", "-Werror", os.path.join(SOURCE, "examples", "client_example.c"), *self.flags,
+        run(*CC, "-std=c23", "-Wall", "-Wextra", "-Werror", os.path.join(SOURCE, "examples", "client_example.c"), *self.flags,
             "-o", program)
         environment = {**os.environ, "LD_LIBRARY_PATH": os.path.dirname(self.find("libclog.so.0.1.0"))}
         address = free_address()
@@ -129,7 +130,7 @@ class Installed(unittest.TestCase):
 
     def test_the_worker_does_what_it_shows(self):
         program = os.path.join(self.folder, "worker")
-        run(*CC, "-std=c11", "-Wall", "-Wextra", "-Werror", os.path.join(SOURCE, "examples", "worker_example.c"), *self.flags,
+        run(*CC, "-std=c23", "-Wall", "-Wextra", "-Werror", os.path.join(SOURCE, "examples", "worker_example.c"), *self.flags,
             "-o", program)
         address = free_address()
         self.start("worked", address)

@@ -4,7 +4,6 @@
 
 #include "cluster/transport/transport.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <stdio.h>

@@ -109,7 +109,7 @@ static void an_index_whose_repair_has_failed_is_written_after_the_next_pass(void
 	opening_make(3);
 	assert_int_equal(log_open(&log, &(struct log_options){.disk = faulty_disk_door(faulty), .path = "log"}, NULL),
 	                 0);
-	const unsigned char good = *(const unsigned char *)memory_disk_bytes(disk, path, &size), bad = good ^ 1U;
+	const unsigned char good = *memory_disk_bytes(disk, path, &size), bad = good ^ 1U;
 	memory_disk_poke(disk, path, 0, &bad, 1);
 	assert_int_equal(scrub_and_tidy(log, faulty, -EIO), -EIO);
 	assert_memory_equal(memory_disk_bytes(disk, path, &size), &bad, 1);

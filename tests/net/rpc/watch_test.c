@@ -29,7 +29,7 @@ static bool log_at(struct service *service, uint32_t slot, struct service_log *l
 }
 
 /* The test is linked with --wrap=auth_authorize_any. */
-__typeof__(auth_authorize_any) __wrap_auth_authorize_any, __real_auth_authorize_any;
+typeof(auth_authorize_any) __wrap_auth_authorize_any, __real_auth_authorize_any;
 
 int __wrap_auth_authorize_any(const struct auth_policy *policy, const struct auth_principal *principal, const char *log)
 {

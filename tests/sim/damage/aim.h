@@ -10,7 +10,6 @@
 #ifndef CLOG_TESTS_SIM_DAMAGE_AIM_H
 #define CLOG_TESTS_SIM_DAMAGE_AIM_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "tests/sim/net.h"

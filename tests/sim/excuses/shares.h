@@ -10,7 +10,6 @@
 #ifndef CLOG_TESTS_SIM_EXCUSES_SHARES_H
 #define CLOG_TESTS_SIM_EXCUSES_SHARES_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
 

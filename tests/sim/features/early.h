@@ -4,7 +4,6 @@
 #ifndef CLOG_TESTS_SIM_FEATURES_EARLY_H
 #define CLOG_TESTS_SIM_FEATURES_EARLY_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct message;

@@ -75,7 +75,7 @@ const struct keys_change *keys_put(struct node *node, uint32_t log, unsigned key
                                    uint64_t lock);
 /* Whether the log is compacted up to the offset, or as far as a pass can go. If not, asks the node, unless it is
  * NULL. */
-bool keys_compacted(struct sim *sim, struct node *node, uint32_t log, uint64_t offset);
+bool keys_compacted(struct sim *sim, struct node *node, uint32_t id, uint64_t offset);
 /* The cluster is to settle: members have to read all again. */
 void keys_audit_again(struct sim *sim);
 /* Whether all is answered, the passes are over, and each member has read all keys and kept records. Goes on with
