@@ -86,7 +86,8 @@ static int ask(int netlink, const struct question *question, uid_t *uid)
 	/* The kernel answers within the sending. */
 	if (send(netlink, question, sizeof *question, 0) != (ssize_t)sizeof *question)
 		return -EACCES;
-	return judge(&answer, recv(netlink, &answer, sizeof answer, MSG_DONTWAIT), uid);
+	const ssize_t size = recv(netlink, &answer, sizeof answer, MSG_DONTWAIT);
+	return judge(&answer, size, uid);
 }
 
 /* Without its module the kernel finds no socket at all, not even our end of the connection. */
