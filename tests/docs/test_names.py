@@ -25,7 +25,7 @@ def source_files():
     """The files of code."""
     for folder in [module for module in MODULES if module != "docs"] + ["dev"]:
         for place, folders, names in os.walk(os.path.join(ROOT, folder)):
-            folders[:] = [name for name in folders if name not in ("corpus", "__pycache__")]
+            folders[:] = [name for name in folders if name not in ("corpus", "__pycache__", "node_modules")]
             for name in names:
                 if os.path.splitext(name)[1] in SOURCES:
                     yield os.path.relpath(os.path.join(place, name), ROOT)

@@ -11,7 +11,7 @@ import kafka
 
 import search_path  # noqa: F401
 from cluster import clog
-from kafka_raw import ADDRESS
+from kafka_raw import ADDRESS, NODE
 from member import MemberTest, holds, main, read
 from wait import until
 
@@ -98,7 +98,7 @@ class Clients(MemberTest):
 
     def test_kafkajs(self):
         self.confluent_send("t", [NULL_HEADER])
-        printed = self.run_program(["node", HERE + "/kafka_js.js", ADDRESS, "t", str(1 + len(RECORDS))],
+        printed = self.run_program([*NODE, HERE + "/kafka_js.js", ADDRESS, "t", str(1 + len(RECORDS))],
                                    json.dumps(as_json(RECORDS)).encode(), seconds=60)
         self.assertEqual(json.loads(printed), as_json([NULL_HEADER, *RECORDS]))
         self.assert_mount_has("t", [NULL_HEADER, *RECORDS])

@@ -12,7 +12,7 @@ import search_path  # noqa: F401
 from cluster import ClusterTest
 from full_disk import fill
 from kafka_groups import NOT_COORDINATOR, UNKNOWN_MEMBER, Group, Steps
-from kafka_raw import ADDRESS, PORT
+from kafka_raw import ADDRESS, NODE, PORT
 from member import MemberTest, main, read
 from wait import until
 
@@ -145,7 +145,7 @@ class Alone(MemberTest, Steps):
         self.put("t/first", "8")
         self.assertEqual(Group(self, "kafkajs").commit(9), [0])
         for place, offsets in ("earliest", b"8 0\n"), ("latest", b"10 10\n"):
-            self.assertEqual(self.run_program(["node", HERE + "/kafka_js_reset.js", ADDRESS, "t", place], seconds=60),
+            self.assertEqual(self.run_program([*NODE, HERE + "/kafka_js_reset.js", ADDRESS, "t", place], seconds=60),
                              offsets)
 
     def test_kafkajs_goes_on_once_retention_has_overtaken_it(self):

@@ -16,6 +16,8 @@ from kafka.record.util import calc_crc32c
 
 PORT = 9092
 ADDRESS = f"127.0.0.1:{PORT}"
+# Runs a program that uses kafkajs, which sets a timer to a negative time whatever the broker says.
+NODE = ["node", "--disable-warning=TimeoutNegativeWarning"]
 
 
 class InitProducerResponse(Response):
