@@ -383,12 +383,14 @@ class Selecting(SearchTest):
 class Clocks(SearchTest):
     def test_written_goes_back_as_far_as_a_producers_clock_is_ahead(self):
         """A host's clock is five hours ahead. Its first line was appended that long ago."""
+        if sanitized():
+            self.skipTest("libfaketime and AddressSanitizer both replace clock_gettime")
         self.assertEqual(self.member.stop(), 0)
         library, = glob.glob("/usr/lib/*/faketime/libfaketimeMT.so.1")
         other = self.new_member("other", "--grpc", ADDRESS)
         plain = other.command
         other.command = lambda: ["env", "LD_PRELOAD=" + library, "FAKETIME=-5h", "FAKETIME_DONT_FAKE_MONOTONIC=1",
-                                 "ASAN_OPTIONS=verify_asan_link_order=0", *plain()]
+                                 *plain()]
         other.start()
         now_ns = time.time_ns()
         self.import_("log", record(b"early\n", now_ns))
