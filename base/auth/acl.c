@@ -348,7 +348,7 @@ bool acl_names_read(const struct acl *acl)
 
 int auth_acl_check(const char *text, size_t size, struct clog_error *err)
 {
-	struct acl *acl;
+	struct acl *acl = NULL;
 	const int status = create(&acl, text, size, true, err);
 	if (status == 0)
 		acl_destroy(acl);

@@ -112,7 +112,7 @@ struct pool_user auth_pool_user(const struct auth_policy *policy, const struct a
 /* Why auth_authorize returned -EACCES, as a sentence for the caller: "user 1000 lacks the right 'produce'". action NULL:
  * any. It names the log, unless that is "log" or NULL: "the token 'ci' lacks the right 'produce' on the log 'orders'".
  * The caller has checked the name. Returns text. */
-#define AUTH_REFUSAL_SIZE (AUTH_TEXT_SIZE + 448u)
+#define AUTH_REFUSAL_SIZE (AUTH_TEXT_SIZE + 544u)
 char *auth_refusal_on(const struct auth_policy *policy, const struct auth_principal *principal, const char *action,
                       const char *log, char text[AUTH_REFUSAL_SIZE]);
 

@@ -75,6 +75,7 @@ static void charge(void)
 
 static bool may_run(enum turn_kind kind)
 {
+	assert(kind < TURN_KINDS);
 	return turn.queues[kind].credit_ns > 0 && turn.used_ns < TURN_NS && !yields(kind);
 }
 

@@ -1,5 +1,6 @@
 #include "fs/keys/private.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -278,10 +279,10 @@ bool visits_is_overtaken(struct fs *fs, fuse_req_t req, const struct key_node *n
 	return visits_is_retry(fs, req);
 }
 
-static bool fits(const struct fs *fs, fuse_req_t req, const struct key_node *node, bool writes, uint64_t version)
+static bool fits(const struct fs *fs, fuse_req_t req, const struct key_node *node, uint32_t wanted, bool writes,
+                 uint64_t version)
 {
 	const struct visits_node *const visits = &node->visits;
-	const uint32_t wanted = visit_of(fs, req, node->hash)->wanted;
 	const uint64_t now_ms = now_of(fs);
 	if (visits->bound || (wanted != 0 && wanted != visits->generation + 1))
 		return false;
@@ -296,10 +297,13 @@ bool visits_admit(struct fs *fs, fuse_req_t req, struct key_node *node, bool wri
 {
 	if (keys_pid(req) == 0 && LIST_EMPTY(&node->files) && now_of(fs) >= node->visits.visitor_until_ms)
 		node->visits.bound = true;
-	if (keys_pid(req) == 0 || visits_is_retry(fs, req) || visits_is_direct(fs, req, node) ||
-	    fits(fs, req, node, writes, version))
+	if (keys_pid(req) == 0 || visits_is_retry(fs, req) || visits_is_direct(fs, req, node))
 		return true;
-	visit_of(fs, req, node->hash)->shown = 0; /* that was the open's permission check, not a stat(2) */
+	struct visit *const visit = visit_of(fs, req, node->hash);
+	assert(visit != NULL); /* an open without one is direct */
+	if (fits(fs, req, node, visit->wanted, writes, version))
+		return true;
+	visit->shown = 0; /* that was the open's permission check, not a stat(2) */
 	visits_retry(fs, req);
 	if (node->visits.visitor == keys_pid(req))
 		node->visits.visitor_until_ms = 0;

@@ -1,5 +1,6 @@
 #include "cluster/machine/control.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -15,6 +16,7 @@
 /* Decodes a copy that ends where it says, so that one byte read past it is found. */
 static int decode(const unsigned char *data, size_t size, struct control *control)
 {
+	assert(size <= PTRDIFF_MAX);
 	unsigned char *copy = malloc(size == 0 ? 1 : size);
 	assert_non_null(copy);
 	if (size > 0)
