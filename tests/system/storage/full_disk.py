@@ -59,6 +59,13 @@ class FullDisk(MemberTest):
             fill(self.member.data + "/other", bytes(size))
         self.assertEqual(self.free(), 0)
 
+    def prepare_segment(self):
+        """Appends, and waits until the next segment is prepared. If the disk filled meanwhile, clogd would delete the
+        unfinished file, and the disk would have room again."""
+        for _ in range(150):
+            write(self.member.path("append"), bytes(RECORD))
+        until(lambda: os.path.exists(self.member.data + "/log/prepared.store"), 30, "the next segment is prepared")
+
     def set(self, name, text):
         """Writes one of a log's settings."""
         with open(self.member.path(name), "wb", buffering=0) as file:
@@ -66,6 +73,7 @@ class FullDisk(MemberTest):
 
     def test_a_shell_hears_what_becomes_of_its_settings_and_jobs(self):
         self.shell("mkdir mnt/log/readers/r; echo a >> mnt/log/due/1h")
+        self.prepare_segment()
         self.take_the_rest()
         for size in (RECORD, 16 << 10, 1 << 10, 1):
             fill(self.member.path("log/append"), bytes(size))
@@ -149,9 +157,7 @@ class Btrfs(FullDisk):
 
     def test_records_leave_the_reserve_to_restarts_and_trims(self):
         member, reserve = self.member, self.member.data + "/log/reserve"
-        for _ in range(150):
-            write(member.path("append"), bytes(RECORD))
-        until(lambda: os.path.exists(member.data + "/log/prepared.store"), 30, "the next segment is prepared")
+        self.prepare_segment()
         self.take_the_rest()
         fill(member.path("append"), bytes(RECORD))
         self.assertGreater(os.path.getsize(reserve), 128 * MIB)
