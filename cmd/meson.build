@@ -33,11 +33,14 @@ clog_commands_lib = static_library('clog_commands', 'append/append_lines.c', 'ap
   'commands/clog_acl.c', 'commands/clog_append.c', 'commands/clog_bench.c',
   'commands/clog_log.c', 'commands/clog_mount.c', 'commands/clog_read.c', 'commands/clog_status.c', 'commands/clog_token.c', 'commands/histogram.c', 'tool/escape.c', 'tool/input.c', 'tool/json_line.c', 'tool/progress.c', 'commands/load.c', 'commands/members_text.c', 'commands/mount_caveats.c',
   'tool/early.c', 'tool/remote_errors.c',
-  'tool/numbers.c', 'tool/output.c', 'tool/ranges.c', 'tool/reader.c', 'tool/record_text.c', 'tool/refuse.c', 'tool/remote.c', 'tool/report.c', 'tool/settings.c', 'tool/suggest.c', 'tool/syntax.c', 'tool/target.c', 'tool/target_file.c', 'tool/nearby.c',
+  'tool/numbers.c', 'tool/output.c', 'tool/ranges.c', 'tool/reader.c', 'tool/record_text.c', 'tool/refuse.c', 'tool/remote.c', 'tool/report.c', 'tool/settings.c', 'tool/suggest.c', 'tool/syntax.c', 'tool/target.c', 'tool/target_file.c', 'tool/nearby.c', 'tool/temporary.c',
   'mount/fstab.c', 'mount/fstab_origin.c', 'mount/mount_metrics.c', 'mount/mount_options.c', 'mount/mount_wait.c',
   'commands/local_spools.c',
   'search/choice.c', 'search/label.c', 'search/lanes.c', 'search/merge.c', 'search/search.c', 'search/selection.c',
-  'search/sorter.c',
+  'search/past.c', 'search/sorter.c',
+  'commands/clog_history.c', 'history/cut.c', 'history/history_file.c', 'history/inventory.c', 'history/life.c',
+  'history/pieces.c', 'history/place.c', 'history/place_folder.c', 'history/place_rclone.c', 'history/playback.c',
+  'history/save.c', 'history/transfer.c',
   'commands/clog_reader.c', 'commands/log_list.c', 'commands/reader_list.c', 'commands/reader_notes.c', 'queue/redrive.c',
   'commands/clog_queue.c', 'queue/queue_setup.c',
   'commands/clog_key.c', 'commands/key_text.c', 'commands/compaction.c',
@@ -48,7 +51,7 @@ clog_commands_lib = static_library('clog_commands', 'append/append_lines.c', 'ap
   'consume/job_take.c', 'consume/jobs.c', 'consume/outcome.c', 'consume/reason.c', 'consume/relay.c', 'consume/sidecar.c', link_with: consumer_lib,
   include_directories: root, implicit_include_directories: false,
   dependencies: [options_dep, lifecycle_dep, fs_dep, log_dep, service_dep, auth_dep, channel_dep, error_dep, uv_dep, jansson_dep, record_json_dep,
-    dependency('libcrypto')])
+    dependency('libcrypto'), zstd_dep, dependency('threads')])
 clog_commands_dep = declare_dependency(link_with: clog_commands_lib,
   dependencies: [options_dep, fs_dep, log_dep, service_dep, auth_dep, error_dep, uv_dep, jansson_dep])
 

@@ -6,10 +6,10 @@ _clog_words() {
   local words
   case $1/$2 in
     # begin words: made by docs/commands.py
-    /) words='append read tail key mount bench log trim retain reader queue topic group status report member transfer compression ids cluster token acl cert backup restore verify recover help version --server --tls --token-file --log --quiet --version' ;;
-    help/) words='append read tail key mount bench log trim retain reader queue topic group status report member transfer compression ids cluster token acl cert backup restore verify recover help version options' ;;
+    /) words='append read tail key mount bench log trim retain reader queue topic group status report member transfer compression ids cluster token acl cert backup restore history verify recover help version --server --tls --token-file --log --quiet --version' ;;
+    help/) words='append read tail key mount bench log trim retain reader queue topic group status report member transfer compression ids cluster token acl cert backup restore history verify recover help version options' ;;
     append/*) words='--lines --split --end-lines --wait --null --key --header --time --due --id --at --json --server --tls --token-file --quiet' ;;
-    read/*) words='--since --until --kept -n --written -f --follow --where --label --offsets --json --text --merge --reader --exec --jobs --attempts --dead-letter --server --tls --token-file --quiet' ;;
+    read/*) words='--since --until --kept --history --life -n --written -f --follow --where --label --offsets --json --text --merge --reader --exec --jobs --attempts --dead-letter --server --tls --token-file --quiet' ;;
     tail/*) words='-n --records --from -f --follow --where --label --offsets --json --text --merge --server --tls --token-file --quiet' ;;
     key/) words='get list locks put remove rename unlock lock --server --tls --token-file' ;;
     key/lock) words='-s --shared --once -n --nonblock -w --timeout -E --conflict-exit-code --wait-all --server --tls --token-file' ;;
@@ -46,6 +46,8 @@ _clog_words() {
     cert/*) words='--cluster --days --host --out --new-key --kafka' ;;
     backup/*) words='--log --records-only --permitted-only --trim --trim-topic --check-all --same-cluster --server --tls --token-file --quiet' ;;
     restore/*) words='--log --name --cluster --salvage' ;;
+    history/) words='save check --server --tls --token-file' ;;
+    history/*) words='--now --all --server --tls --token-file --quiet' ;;
     verify/*) words='--any-cluster --json --digest' ;;
     recover/*) words='--json --yes --force' ;;
     help/*) words='' ;;
@@ -110,12 +112,12 @@ _clog() {
       --server=* | --tls=* | --token-file=* | --log=* | --mount=*) _clog_keep "${typed[i]%%=*}" "${typed[i]#*=}" ;;
       --allow-other | --guard | --read-only | --wait | --inotify | --stale-keys | --compact | --expire-keys | --whole-parts | --append-time | --keep)
         [[ ${typed[i + 1]} != @(yes|no) ]] || ((i++)) ;;
-      --key | --header | --time | --due | --id | --at | --merge | --since | --until | --where | -n | \
-      --reader | --exec | --jobs | --attempts | --dead-letter | --records | --from | --if-version | --pid \
-      | -w | --timeout | -E | --conflict-exit-code | --once | --owner | --mode | --fsname | \
-      --append-timeout | --long-lines | --spool | --spool-size | --metrics | --seconds | --size | \
-      --outstanding | --connections | --rate | --bytes | --age | --cap | --in-flight | --retry | --delay | \
-      --partitions | --cluster | --level | --grant | --ttl | --out | --host | --days | --name) ((i++)) ;;
+      --key | --header | --time | --due | --id | --at | --merge | --since | --until | --where | --history \
+      | --life | -n | --reader | --exec | --jobs | --attempts | --dead-letter | --records | --from | \
+      --if-version | --pid | -w | --timeout | -E | --conflict-exit-code | --once | --owner | --mode | \
+      --fsname | --append-timeout | --long-lines | --spool | --spool-size | --metrics | --seconds | --size \
+      | --outstanding | --connections | --rate | --bytes | --age | --cap | --in-flight | --retry | --delay \
+      | --partitions | --cluster | --level | --grant | --ttl | --out | --host | --days | --name) ((i++)) ;;
     # end common
       -*) ;;
       *) plain+=("${typed[i]}") ;;

@@ -247,7 +247,7 @@ def help_overview(table: Table) -> list[str]:
 def help_common(table: Table) -> list[str]:
     return ["Common options go before or after the command. Their environment variables are in brackets.",
             *help_options(list(table.common.values()), whole=True), "",
-            "You can also set server, tls and token-file in ~/.config/clog/config.yaml.",
+            "You can also set server, tls, token-file and history in ~/.config/clog/config.yaml.",
             "SIZE is a size such as 50MiB or 10GB. TIME is a duration such as 90s, 12h or 7d.",
             "Options marked [yes|no] also accept true/false, on/off and 1/0. No value means yes.",
             "Exit status: 0 on success, 1 on failure, 2 for invalid arguments."]

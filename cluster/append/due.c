@@ -15,14 +15,15 @@ static bool is_queue(const struct readers_row *row)
 }
 
 /* Whether `keep` protects a job until it is due. Only workers wait for a job: a holder or a Kafka group passes it at
- * once, and retention then goes on. So a queue must have `keep`; if no queue is known, any reader may be one. */
+ * once, and retention then goes on. So a queue must have `keep`; if no queue is known, any reader may be one, except
+ * that of the history. */
 static bool is_kept(const struct readers *readers, uint32_t log)
 {
 	bool has_queue = false;
 	bool any_keeps = false;
 	const struct readers_row *row;
 	for (uint32_t i = readers_first(readers, log); (row = readers_of_log(readers, i, log)) != NULL; i++) {
-		if (row->reader.of_group)
+		if (row->reader.of_group || strcmp(row->reader.name, SERVICE_HISTORY_READER) == 0)
 			continue;
 		if (is_queue(row) && row->reader.keep)
 			return true;

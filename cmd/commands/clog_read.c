@@ -27,6 +27,7 @@ struct words {
 	struct target target;
 	struct selection selection;
 	const char *merge;
+	const char *history, *life;
 	char log[SERVICE_LOG_NAME_SIZE]; /* the name of the one log that is read without a search */
 	bool as_text;
 	bool follow;
@@ -100,9 +101,15 @@ static int take_option(struct words *words, int found, char *const argv[], struc
 	case OPTION_READ_MERGE:
 		words->merge = optarg;
 		words->selection.names_logs = true;
-		return choice_check(optarg, err);
+		return choice_check("--merge", optarg, err);
 	case OPTION_READ_FOLLOW:
 		words->follow = true;
+		return CLOG_OK;
+	case OPTION_READ_HISTORY:
+		words->history = optarg;
+		return CLOG_OK;
+	case OPTION_READ_LIFE:
+		words->life = optarg;
 		return CLOG_OK;
 	case OPTION_READ_KEPT:
 		words->kept = true;
@@ -255,8 +262,7 @@ static int print_range(struct remote *remote, struct words *words, uint64_t firs
 	const struct service_log log = remote_log(remote);
 	memcpy(words->log, log.name, strlen(log.name) + 1);
 	reader = (struct reader){.offset = first, .end = end, .give = give, .pause = flush, .arg = words, .err = err};
-	if (prints_all(selection) && selection->text == RECORD_TEXT_BYTES && !selection->labels &&
-	    selection->left == UINT64_MAX)
+	if (selection_is_plain(selection))
 		reader.give_joined = give_joined;
 	output_watch(&remote->loop);
 	const int status = reader_run(&reader, remote);
@@ -264,14 +270,17 @@ static int print_range(struct remote *remote, struct words *words, uint64_t firs
 	return status;
 }
 
-static int run_search(struct words *words, bool is_tail, struct clog_error *err)
+/* Gives the search its place: that of --history, or else the default, where the other options allow one. */
+static int take_place(const struct words *words, struct search *search, struct clog_error *err)
 {
-	const struct search search = {.logs = words->merge,
-	                              .kept = words->kept,
-	                              .follow = words->follow,
-	                              .is_tail = is_tail,
-	                              .tail_count = words->count};
-	return search_logs(&search, &words->target, &words->selection, err);
+	const bool excludes = words->kept || words->consume.reader != NULL;
+	const char *const place = words->history != NULL || excludes ? words->history : words->target.history;
+	search->place = place != NULL && strcmp(place, "none") != 0 ? place : NULL;
+	search->is_default_place = words->history == NULL && words->life == NULL;
+	search->life = words->life;
+	if (excludes && (search->place != NULL || words->life != NULL))
+		return clog_refuse(err, "--history cannot be used with --kept or --reader, which see only the cluster");
+	return words->life != NULL && search->place == NULL ? clog_refuse(err, "--life needs --history PLACE") : CLOG_OK;
 }
 
 static int check_read(const struct words *words, struct clog_error *err)
@@ -379,6 +388,9 @@ int clog_read(const struct target *target, int argc, char *argv[], struct clog_e
 	uint64_t first = 0, end = READER_END;
 	if (take_words(&words, target, argc, argv, COMMAND_READ, err) != CLOG_OK || check_read(&words, err) != CLOG_OK)
 		return CLOG_USAGE;
+	struct search search = {.logs = words.merge, .kept = words.kept, .follow = words.follow};
+	if (take_place(&words, &search, err) != CLOG_OK)
+		return CLOG_USAGE;
 	if (words.consume.reader != NULL)
 		return read_by_reader(&words.target, &words, err);
 	if (words.range != NULL && !read_range(words.range, &first, &end))
@@ -388,8 +400,11 @@ int clog_read(const struct target *target, int argc, char *argv[], struct clog_e
 		return clog_refuse(err, "--follow needs an open-ended range, such as 5..");
 	if (words.count_told)
 		words.selection.left = words.count;
-	if (words.merge != NULL || (words.range == NULL && !prints_all(&words.selection)))
-		return run_search(&words, false, err);
+	search.has_range = words.merge == NULL && words.range != NULL;
+	search.first = first;
+	search.end = end;
+	if (words.merge != NULL || search.place != NULL || (words.range == NULL && !prints_all(&words.selection)))
+		return search_logs(&search, &words.target, &words.selection, err);
 	return read_log(&words, first, end, err);
 }
 
@@ -405,7 +420,9 @@ int clog_tail(const struct target *target, int argc, char *argv[], struct clog_e
 	if (status == CLOG_OK && words.selection.written)
 		return clog_correct(err, "--written needs a range of time; use 'clog read --since 10m --written'");
 	if (status == CLOG_OK && (words.merge != NULL || (!words.from_told && !prints_all(&words.selection))))
-		return run_search(&words, true, err);
+		return search_logs(
+			&(struct search){.logs = words.merge, .follow = words.follow, .is_tail = true, .tail_count = words.count},
+			target, &words.selection, err);
 	if (status == CLOG_OK)
 		status = open_log(&remote, target, err);
 	if (status != CLOG_OK)

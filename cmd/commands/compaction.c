@@ -122,6 +122,14 @@ static int report(struct remote *remote, const struct service_log *before, int s
 	return CLOG_OK;
 }
 
+static void warn_of_history(struct remote *remote)
+{
+	struct service_reader reader;
+	if (remote_reader(remote, SERVICE_HISTORY_READER, &reader, &(struct clog_error){0}) == CLOG_OK)
+		fprintf(stderr, "clog: warning: this log is saved by 'clog history save', and its history keeps the old "
+		                "values\n");
+}
+
 int compaction_run(const struct target *target, const char *name, bool partial, struct clog_error *err)
 {
 	struct target named = *target;
@@ -138,6 +146,8 @@ int compaction_run(const struct target *target, const char *name, bool partial, 
 	if (rc == -ETXTBSY)
 		clog_error_set(err, rc, "%s%s", partial ? "warning: " : "", client_sentence(remote.clients[0]));
 	status = rc >= 0 || rc == -ETXTBSY ? report(&remote, &before, rc, err) : explain(&remote, &command, rc, err);
+	if (status == CLOG_OK)
+		warn_of_history(&remote);
 	if (rc == -ETXTBSY && !partial) {
 		fprintf(stderr,
 		        "clog: if you only want to free space, and old values may stay readable, use --partial\n");

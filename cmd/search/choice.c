@@ -10,19 +10,19 @@
 
 #define FIRST_PARTITION "@0"
 
-int choice_check(const char *list, struct clog_error *err)
+int choice_check(const char *what, const char *list, struct clog_error *err)
 {
 	for (const char *item = list;; item += strcspn(item, ",") + 1) {
 		const size_t size = strcspn(item, ",");
 		if (size == 0 || size >= SERVICE_LOG_NAME_SIZE)
 			return clog_correct(err,
-			                    "invalid --merge '%.64s': a name is %s; expected a list such as web,app,db",
-			                    list, size == 0 ? "empty" : "too long");
+			                    "invalid %s '%.64s': a name is %s; expected a list such as web,app,db",
+			                    what, list, size == 0 ? "empty" : "too long");
 		if (strcspn(item, " /") < size)
 			return clog_correct(
 				err,
-				"invalid --merge '%.64s': expected names without paths or blanks, as in web,app,db",
-				list);
+				"invalid %s '%.64s': expected names without paths or blanks, as in web,app,db",
+				what, list);
 		if (item[size] == '\0')
 			return CLOG_OK;
 	}

@@ -1,4 +1,5 @@
-/* choice: which logs the value of --merge stands for. It is a list of these, with commas between them:
+/* choice: which logs the value of --merge, or a word of `clog history`, stands for. It is a list of these, with commas
+ * between them:
  *
  *     orders     the log, and all further partitions of that topic
  *     orders@2   one partition; orders@0 is the log `orders` alone
@@ -18,8 +19,9 @@ struct choice_item {
 	bool covers_partitions;
 };
 
-/* Returns CLOG_OK if the list is valid, or CLOG_USAGE with a sentence. The other calls need a valid one. */
-int choice_check(const char *list, struct clog_error *err);
+/* Returns CLOG_OK if the list is valid, or CLOG_USAGE with a sentence that calls it `what`. The other calls need a
+ * valid one. */
+int choice_check(const char *what, const char *list, struct clog_error *err);
 /* Reads the item at *list, and moves *list past it. False at the end. */
 bool choice_next(const char **list, struct choice_item *item);
 bool choice_matches(const struct choice_item *item, const char *log);

@@ -16,9 +16,10 @@
 
 /* ---- Sources ---- */
 
-void merge_init(struct merge *merge, struct remote *remote, struct clog_error *err)
+void merge_init(struct merge *merge, struct remote *remote, struct past *past, struct clog_error *err)
 {
 	merge->remote = remote;
+	merge->past = past;
 	merge->err = err;
 	merge->count = 0;
 	merge->follows = merge->has_lost = merge->has_withheld = merge->has_complained = false;
@@ -38,17 +39,20 @@ int merge_add(struct merge *merge, const struct service_log *log, bool is_named,
 	source->is_named = is_named;
 	memcpy(source->name, log->name, strlen(log->name) + 1);
 	merge->sources[merge->count++] = source;
-	return CLOG_OK;
+	return merge->past != NULL ? past_attach(merge, source) : CLOG_OK;
 }
 
 void merge_remove(struct merge *merge, size_t index)
 {
+	past_detach(merge->sources[index]);
 	free(merge->sources[index]);
 	merge->sources[index] = merge->sources[--merge->count];
 }
 
 void merge_finish(struct merge *merge)
 {
+	if (merge->past != NULL)
+		place_cancel(&merge->past->place);
 	while (merge->count > 0)
 		merge_remove(merge, 0);
 }
@@ -168,7 +172,8 @@ int merge_seek(struct merge *merge)
 		struct merge_source *sources[SEEKS_MAX];
 		size_t count = 0;
 		for (size_t i = 0; i < merge->count && count < SEEKS_MAX; i++)
-			if (merge->sources[i]->seeks && !merge->sources[i]->is_over)
+			if (merge->sources[i]->seeks && !merge->sources[i]->is_over &&
+			    !merge->sources[i]->past.is_alone)
 				sources[count++] = merge->sources[i];
 		const int status = seek_together(merge, sources, count);
 		if (status != CLOG_OK || count == 0)
@@ -176,18 +181,32 @@ int merge_seek(struct merge *merge)
 	}
 }
 
+int merge_find_first(struct merge *merge, struct merge_source *source, uint64_t *offset)
+{
+	while (!source->is_over) {
+		struct remote_question question;
+		begin_seek(merge, source, 0, &question);
+		const int rc = end_seek(merge, &question, offset);
+		if (rc == 0)
+			break;
+		if (merge_handle(merge, source, rc) != CLOG_OK)
+			return CLOG_FAILED;
+	}
+	return CLOG_OK;
+}
+
 /* ---- Merging ---- */
 
-/* Moves a lane past the records that were trimmed. The client may not have heard of the trim yet, so this asks. */
+/* Moves a lane past the records that were trimmed. */
 static int skip_trimmed(struct merge *merge, struct merge_source *source)
 {
 	struct lane *const lane = &source->lane;
-	struct remote_question question;
 	struct clog_error notice = {0};
-	begin_seek(merge, source, 0, &question);
-	const int rc = end_seek(merge, &question, &source->start);
-	if (rc != 0 || source->start <= lane->offset)
-		return merge_handle(merge, source, rc != 0 ? rc : -ESTALE);
+	const int status = merge_find_first(merge, source, &source->start);
+	if (status != CLOG_OK || source->is_over)
+		return status;
+	if (source->start <= lane->offset)
+		return merge_handle(merge, source, -ESTALE);
 	const uint64_t offset = MIN(source->start, lane->end);
 	clog_error_set(&notice, -ESTALE,
 	               "records %" PRIu64 " to %" PRIu64 " of the log '%s' were trimmed before they could be read",
@@ -197,9 +216,21 @@ static int skip_trimmed(struct merge *merge, struct merge_source *source)
 	return report(merge, &notice);
 }
 
+/* Deals with a result of a lane or of its history that is not a record or the end. */
 static int recover(struct merge *merge, struct merge_source *source, int error)
 {
-	const int status = error == -ESTALE ? skip_trimmed(merge, source) : merge_handle(merge, source, error);
+	if (error == PAST_OUTAGE && merge->follows && merge->remote != NULL) {
+		const struct clog_error cause = *merge->err;
+		*merge->err = (struct clog_error){0};
+		return outlast(merge, &cause);
+	}
+	if (error == PAST_OUTAGE || error == PAST_FAILED)
+		return CLOG_FAILED;
+	if (past_takes_over(source, error))
+		return CLOG_OK;
+	const int status = error == PAST_SEAM ? CLOG_OK
+	                   : error == -ESTALE ? skip_trimmed(merge, source)
+	                                      : merge_handle(merge, source, error);
 	if (status == CLOG_OK && !source->is_over)
 		lane_begin(&source->lane);
 	return status;
@@ -213,7 +244,7 @@ static int advance(struct merge *merge, struct heap_item *item)
 	while (!source->is_over) {
 		if (!lane_is_ready(lane) && output_flush(merge->err) != CLOG_OK)
 			return CLOG_FAILED;
-		const int rc = lane_peek(lane);
+		const int rc = source->past.is_current ? past_peek(merge, source) : lane_peek(lane);
 		if (rc == LANE_END)
 			break;
 		if (rc == 0) {
@@ -229,12 +260,15 @@ static int advance(struct merge *merge, struct heap_item *item)
 
 static int give(struct merge *merge, struct merge_source *source, merge_cb cb, void *arg)
 {
-	const int rc = lane_load(&source->lane);
+	const int rc = source->past.is_current ? past_load(merge, source) : lane_load(&source->lane);
 	if (rc != 0)
 		return rc == LANE_END ? CLOG_OK : recover(merge, source, rc);
 	merge->has_complained = false;
 	const int status = cb(arg, source);
-	lane_pop(&source->lane);
+	if (source->past.is_current)
+		source->lane.offset = source->lane.record.offset + 1;
+	else
+		lane_pop(&source->lane);
 	return status;
 }
 
@@ -247,8 +281,11 @@ static int fill_heap(struct merge *merge, size_t *count)
 		if (!merge->sources[i]->is_over && merge->sources[i]->lane.offset < merge->sources[i]->lane.end)
 			heap[started++].source = merge->sources[i];
 	merge->lanes.count = started;
-	for (size_t i = 0; i < started; i++)
-		lane_begin(&((struct merge_source *)heap[i].source)->lane);
+	for (size_t i = 0; i < started; i++) {
+		struct merge_source *const source = heap[i].source;
+		if (!source->past.is_current)
+			lane_begin(&source->lane);
+	}
 	for (size_t i = 0; i < started; i++) {
 		if (advance(merge, &heap[i]) != CLOG_OK)
 			return CLOG_FAILED;

@@ -12,6 +12,7 @@
 #include "cmd/tool/topics.h"
 
 #include <errno.h>
+#include <inttypes.h>
 #include <stdio.h>
 #include <sys/param.h>
 
@@ -22,6 +23,7 @@ struct searching {
 	const struct search *search;
 	struct selection *selection;
 	struct remote remote;
+	struct past past;
 	struct merge merge;
 	struct clog_error *err;
 	uint32_t chosen[SERVICE_LOG_SLOTS]; /* by slot: 1 + the id of the last log that was considered for the merge */
@@ -39,7 +41,8 @@ struct searching {
 
 static void warn_of_withheld(struct searching *s)
 {
-	const bool is_hidden = s->has_patterns && service_withholds(s->remote.service, SERVICE_WITHHELD_LOGS);
+	const bool is_hidden = s->has_patterns && s->merge.remote != NULL &&
+	                       service_withholds(s->remote.service, SERVICE_WITHHELD_LOGS);
 	if (!s->has_warned && (is_hidden || s->merge.has_withheld)) {
 		s->has_warned = true;
 		(void)fputs(
@@ -81,6 +84,8 @@ static int refresh(struct searching *s, const struct target *target)
 
 static int choose_one(struct searching *s, const struct target *target)
 {
+	if (s->merge.remote == NULL)
+		return past_add_log(&s->merge, s->past.is_life && !target->log_told ? NULL : target->log);
 	if (remote_check_log(&s->remote, s->err) != CLOG_OK)
 		return CLOG_FAILED;
 	topics_hint(&s->remote, target, TOPICS_READ);
@@ -92,18 +97,34 @@ static int choose_one(struct searching *s, const struct target *target)
 	return merge_add(&s->merge, &log, true, s->search->kept);
 }
 
+/* Fails unless the cluster or the history has a log for the name. */
+static int check_name(struct searching *s, const struct choice_item *item)
+{
+	struct clog_error cause = {0};
+	uint32_t id;
+	if (s->merge.remote == NULL)
+		clog_error_set(&cause, -ENOENT, "%s has no history of '%s'", s->past.place.name, item->text);
+	else if (remote_find_log(&s->remote, item->text, &id, &cause) == CLOG_OK)
+		return CLOG_OK;
+	if (cause.code == -ENOENT && past_matches(&s->past, item))
+		return CLOG_OK;
+	*s->err = cause;
+	return CLOG_FAILED;
+}
+
 static int choose_many(struct searching *s, const struct target *target)
 {
 	struct choice_item item;
-	uint32_t id;
-	if (refresh(s, target) != CLOG_OK)
+	const bool has_cluster = s->merge.remote != NULL, has_past = s->merge.past != NULL;
+	if ((has_cluster && refresh(s, target) != CLOG_OK) || (has_past && past_list(&s->past, s->err) != CLOG_OK))
 		return CLOG_FAILED;
 	for (const char *list = s->search->logs; choice_next(&list, &item);) {
 		s->has_patterns = s->has_patterns || item.kind == CHOICE_PATTERN;
-		if (item.kind == CHOICE_NAME && remote_find_log(&s->remote, item.text, &id, s->err) != CLOG_OK)
+		if (item.kind == CHOICE_NAME && check_name(s, &item) != CLOG_OK)
 			return CLOG_FAILED;
 	}
-	if (add_logs(s) != CLOG_OK)
+	if ((has_cluster && add_logs(s) != CLOG_OK) ||
+	    (has_past && past_add_logs(&s->merge, s->search->logs) != CLOG_OK))
 		return CLOG_FAILED;
 	for (const char *list = s->search->logs; choice_next(&list, &item);) {
 		size_t i = 0;
@@ -119,14 +140,14 @@ static int choose_many(struct searching *s, const struct target *target)
 
 /* ---- Finding the ranges ---- */
 
-/* Seeks a time in the sources from that index on. */
-static int seek_all(struct searching *s, size_t first, uint64_t time_ns)
+/* Has the next seek look for a time in the sources from that index on. Returns the merge. */
+static struct merge *aim(struct searching *s, size_t first, uint64_t time_ns)
 {
 	for (size_t i = first; i < s->merge.count; i++) {
 		s->merge.sources[i]->seeks = true;
 		s->merge.sources[i]->seek_ns = time_ns;
 	}
-	return merge_seek(&s->merge);
+	return &s->merge;
 }
 
 /* Follows the seeks. A range without --since starts at the first record, so it counts as cut only if it is empty. */
@@ -152,17 +173,22 @@ static void warn_of_cuts(const struct searching *s)
 static int find_ranges(struct searching *s)
 {
 	const struct selection *const selection = s->selection;
-	if (seek_all(s, 0, selection->since_ns) != CLOG_OK)
+	const struct search *const search = s->search;
+	if (!search->has_range && past_seek(aim(s, 0, selection->since_ns), true) != CLOG_OK)
 		return CLOG_FAILED;
 	for (size_t i = 0; i < s->merge.count; i++) {
 		struct merge_source *const source = s->merge.sources[i];
-		source->lane.offset = source->start = source->sought;
+		source->lane.offset = source->start = search->has_range ? search->first : source->sought;
+		source->lane.end = MIN(source->lane.end, search->has_range ? search->end : UINT64_MAX);
 	}
-	if (selection->has_until && seek_all(s, 0, selection->until_ns + (selection->until_ns < UINT64_MAX)) != CLOG_OK)
+	if (selection->has_until &&
+	    merge_seek(aim(s, 0, selection->until_ns + (selection->until_ns < UINT64_MAX))) != CLOG_OK)
 		return CLOG_FAILED;
 	for (size_t i = 0; i < s->merge.count && selection->has_until && !selection->written; i++)
-		s->merge.sources[i]->lane.end = MIN(s->merge.sources[i]->lane.end, s->merge.sources[i]->sought);
-	warn_of_cuts(s);
+		if (!s->merge.sources[i]->past.is_alone)
+			s->merge.sources[i]->lane.end = MIN(s->merge.sources[i]->lane.end, s->merge.sources[i]->sought);
+	if (s->merge.past == NULL)
+		warn_of_cuts(s);
 	return CLOG_OK;
 }
 
@@ -211,8 +237,13 @@ static int find_tail(struct searching *s)
 
 static int take_record(void *arg, struct merge_source *source)
 {
-	return selection_take(((struct searching *)arg)->selection, source->name, &source->lane.record,
-	                      source->lane.data);
+	struct selection *const selection = ((struct searching *)arg)->selection;
+	size_t size;
+	if (source->past.is_current && selection_is_plain(selection) && past_take_rest(source, &size)) {
+		selection->has_printed = true;
+		return output_write(source->lane.data, size, selection->err);
+	}
+	return selection_take(selection, source->name, &source->lane.record, source->lane.data);
 }
 
 static int take_written(void *arg, struct merge_source *source)
@@ -242,7 +273,7 @@ static int read_written(struct searching *s)
 			source->seek_ns = source->seeks ? time_ns : source->seek_ns;
 			has_more = has_more || (source->seeks && !source->is_over);
 		}
-		if (!has_more || merge_seek(&s->merge) != CLOG_OK)
+		if (!has_more || past_seek(&s->merge, false) != CLOG_OK)
 			return has_more ? CLOG_FAILED : CLOG_OK;
 		for (size_t i = 0; i < s->merge.count; i++) {
 			struct merge_source *const source = s->merge.sources[i];
@@ -274,7 +305,7 @@ static int add_new_logs(struct searching *s)
 {
 	const size_t first = s->merge.count;
 	const uint64_t since_ns = s->selection->has_since ? s->selection->since_ns : s->has_warned ? s->newest_ns : 0;
-	if (add_logs(s) != CLOG_OK || seek_all(s, first, since_ns) != CLOG_OK)
+	if (add_logs(s) != CLOG_OK || past_seek(aim(s, first, since_ns), false) != CLOG_OK)
 		return CLOG_FAILED;
 	for (size_t i = first; i < s->merge.count; i++)
 		s->merge.sources[i]->lane.offset = s->merge.sources[i]->sought;
@@ -290,6 +321,10 @@ static int find_ends(struct searching *s)
 		return remote_fail(&s->remote, -EREMCHG, "cannot follow", s->err);
 	for (size_t i = s->merge.count; i-- > 0;) {
 		struct merge_source *const source = s->merge.sources[i];
+		if (source->past.is_alone) {
+			merge_remove(&s->merge, i);
+			continue;
+		}
 		const bool exists = service_log(service, source->lane.log, &log) == 0;
 		const int error = service_withholds_log(service, source->lane.log) ? -EACCES : exists ? 0 : -EIDRM;
 		if (error != 0 && !source->is_over && merge_handle(&s->merge, source, error) != CLOG_OK)
@@ -342,6 +377,20 @@ static int follow(struct searching *s)
 
 /* ---- The search ---- */
 
+/* Fails if a range of offsets has reached past the log's end. */
+static int check_end(const struct searching *s)
+{
+	const struct merge_source *const source = s->merge.sources[0];
+	const uint64_t offset = source->lane.offset;
+	if (s->search->end == UINT64_MAX || offset >= s->search->end || source->is_over)
+		return CLOG_OK;
+	if (source->past.is_alone)
+		return clog_fail(s->err, -ENOENT, "record %" PRIu64 " is past the end of the history", offset);
+	clog_error_as(s->err, REFUSAL_NO_RECORD_YET,
+	              "record %" PRIu64 " does not exist yet: the next offset is %" PRIu64, offset, source->lane.end);
+	return CLOG_FAILED;
+}
+
 static int find_and_read(struct searching *s, const struct target *target)
 {
 	const struct search *const search = s->search;
@@ -358,9 +407,52 @@ static int find_and_read(struct searching *s, const struct target *target)
 	if (search->is_tail && find_tail(s) != CLOG_OK)
 		return CLOG_FAILED;
 	s->merge.follows = search->follow;
-	status = s->selection->written ? read_written(s) : merge_run(&s->merge, take_record, s);
+	status = s->selection->written && !search->has_range ? read_written(s) : merge_run(&s->merge, take_record, s);
 	warn_of_withheld(s);
-	return status == CLOG_OK && search->follow ? follow(s) : status;
+	if (status == CLOG_OK && search->has_range && !s->selection->has_until)
+		status = check_end(s);
+	return status == CLOG_OK && search->follow && s->merge.remote != NULL ? follow(s) : status;
+}
+
+/* Connects, unless the search is to read only history, or has to. */
+static int connect_to(struct searching *s, const struct target *target, struct past *past)
+{
+	const bool is_alone = past != NULL && (past->is_life || past->life != NULL);
+	if (is_alone && s->search->follow)
+		return clog_correct(s->err,
+		                    "--follow needs the log's present life; name the whole place, without --life");
+	if (is_alone && past->is_life && (s->search->logs != NULL || past->life != NULL))
+		return clog_correct(s->err, "--merge and --life need the whole place, not the folder of one life");
+	const int status = is_alone ? CLOG_OK : remote_open(&s->remote, target, 1, s->err);
+	merge_init(&s->merge, !is_alone && status == CLOG_OK ? &s->remote : NULL, past, s->err);
+	if (status != CLOG_FAILED || past == NULL || past->is_default ||
+	    !(remote_may_connect(&s->remote) || s->err->code == -EHOSTUNREACH ||
+	      s->err->refusal == REFUSAL_NO_SUCH_LOG))
+		return status;
+	clog_warn("only the history is read, so the newest records may be missing: %s", s->err->text);
+	*s->err = (struct clog_error){0};
+	return CLOG_OK;
+}
+
+static int run(struct searching *s, const struct target *target, struct past *past)
+{
+	int status = connect_to(s, target, past);
+	if (status != CLOG_OK)
+		return status;
+	if (s->merge.remote != NULL)
+		output_watch(&s->remote.loop);
+	status = find_and_read(s, target);
+	output_unwatch();
+	if (s->merge.remote != NULL)
+		remote_close(&s->remote);
+	status = selection_end(s->selection, status);
+	merge_finish(&s->merge);
+	if (status == CLOG_OK && s->search->follow && s->merge.remote == NULL && s->selection->left > 0)
+		return clog_fail(s->err, -EHOSTUNREACH,
+		                 "cannot follow: the history has ended, and there is no log to go on in");
+	if (status == CLOG_OK && s->merge.has_lost && !s->search->follow)
+		return clog_fail(s->err, -ESTALE, "the output is incomplete");
+	return status;
 }
 
 int search_logs(const struct search *search, const struct target *target, struct selection *selection,
@@ -376,17 +468,15 @@ int search_logs(const struct search *search, const struct target *target, struct
 	s.search = search;
 	s.selection = selection;
 	s.err = err;
-	int status = remote_open(&s.remote, &own, 1, err);
+	if (search->place == NULL)
+		return run(&s, &own, NULL);
+	s.past = (struct past){.is_default = search->is_default_place,
+	                       .life = search->life,
+	                       .until_ns = selection->written ? UINT64_MAX : selection->until_ns};
+	int status = past_open(&s.past, search->place, err);
 	if (status != CLOG_OK)
 		return status;
-	merge_init(&s.merge, &s.remote, err);
-	output_watch(&s.remote.loop);
-	status = find_and_read(&s, &own);
-	output_unwatch();
-	remote_close(&s.remote);
-	status = selection_end(selection, status);
-	merge_finish(&s.merge);
-	if (status == CLOG_OK && s.merge.has_lost && !search->follow)
-		return clog_fail(err, -ESTALE, "the output is incomplete");
+	status = run(&s, &own, &s.past);
+	past_close(&s.past);
 	return status;
 }

@@ -4,6 +4,7 @@
  *     choice.h      which logs the names and patterns of --merge stand for
  *     merge.h       gives the records of all chosen logs in the order of their appends
  *     lanes.h       reads those logs ahead, within a fixed amount of memory
+ *     past.h        reads their history instead, for as long as that has the records
  *     selection.h   decides which records are printed, and in which form
  *     sorter.h      sorts records for --written
  *     label.h       the text of --label
@@ -28,6 +29,12 @@ struct search {
 	bool follow;
 	bool is_tail; /* start with the last `tail_count` records that the selection accepts */
 	uint64_t tail_count;
+	/* For --history. */
+	const char *place;     /* NULL: there is none */
+	bool is_default_place; /* as `is_default` in past.h */
+	const char *life;      /* the value of --life, or NULL */
+	bool has_range;        /* of offsets in the one log: */
+	uint64_t first, end;   /* `end` is UINT64_MAX for the log's end */
 };
 
 /* Passes the records of the selection's range of time to it, and ends it. Warns on stderr of logs that a pattern cannot

@@ -33,6 +33,12 @@ struct selection {
 /* Adds a condition NAME=VALUE, and borrows its text. A record needs a header for each NAME, with one of the values that
  * were given for that name. Returns CLOG_OK, or CLOG_USAGE with a sentence. */
 int selection_add_where(struct selection *selection, const char *text, struct clog_error *err);
+/* Whether the output is just the bytes of all records that are read, as in `stream`. */
+static inline bool selection_is_plain(const struct selection *selection)
+{
+	return selection->text == RECORD_TEXT_BYTES && !selection->labels && !selection->names_logs &&
+	       selection->where_count == 0 && !selection->written && selection->left == UINT64_MAX;
+}
 /* Whether the record meets the conditions. */
 bool selection_accepts(const struct selection *selection, const struct service_record *record);
 /* Prints the record if it is selected. With `written` it keeps a copy instead, and borrows the log's name until

@@ -4,13 +4,11 @@
 #include "cmd/search/heap.h"
 #include "cmd/search/packed.h"
 #include "cmd/tool/clog.h"
+#include "cmd/tool/temporary.h"
 #include "log/crc.h"
 
 #include <errno.h>
-#include <fcntl.h>
-#include <limits.h>
 #include <stdlib.h>
-#include <unistd.h>
 
 /* Describes a packed record in memory. In a run, it stands before the record. */
 struct row {
@@ -46,32 +44,11 @@ static int compare(const void *a, const void *b)
 
 /* ---- Writing runs ---- */
 
-static const char *folder(void)
-{
-	const char *const path = getenv("TMPDIR");
-	return path != NULL && path[0] != '\0' ? path : "/tmp";
-}
-
 static int fail(int code, struct clog_error *err)
 {
 	return clog_fail(err, code,
 	                 "%s: cannot sort in a temporary file: %s; set TMPDIR to another folder, or narrow the search",
-	                 folder(), strerror(-code));
-}
-
-/* Returns NULL and sets errno on failure. */
-static FILE *create_file(void)
-{
-	char path[PATH_MAX];
-	(void)snprintf(path, sizeof path, "%s/clog.XXXXXX", folder());
-	const int fd = mkostemp(path, O_CLOEXEC);
-	if (fd < 0)
-		return NULL;
-	unlink(path);
-	FILE *const file = fdopen(fd, "w+");
-	if (file == NULL)
-		close(fd);
-	return file;
+	                 temporary_folder(), strerror(-code));
 }
 
 static int write_run(struct sorter *sorter, struct clog_error *err)
@@ -82,7 +59,7 @@ static int write_run(struct sorter *sorter, struct clog_error *err)
 			err, -EFBIG,
 			"too many records to sort (at most 32 GiB); narrow the search with --since, --until or "
 			"--where");
-	FILE *const file = create_file();
+	FILE *const file = temporary_create();
 	if (file == NULL)
 		return fail(-errno, err);
 	sorter->runs[sorter->run_count++] = file;

@@ -1,7 +1,6 @@
 /* sorter: sorts records in a fixed amount of memory.
  *
- * Whenever that is full, its records go to a temporary file as a sorted *run*, and in the end the runs are merged. The
- * files are in $TMPDIR or /tmp, and have no names, so they vanish with the process. */
+ * Whenever that is full, its records go to a temporary file as a sorted *run*, and in the end the runs are merged. */
 #ifndef CLOG_CMD_SEARCH_SORTER_H
 #define CLOG_CMD_SEARCH_SORTER_H
 

@@ -42,11 +42,14 @@ int clog_report(const struct target *target, int argc, char *argv[], struct clog
 int clog_token(const struct target *target, int argc, char *argv[], struct clog_error *err);
 int clog_acl(const struct target *target, int argc, char *argv[], struct clog_error *err);
 int clog_backup(const struct target *target, int argc, char *argv[], struct clog_error *err);
+int clog_history(const struct target *target, int argc, char *argv[], struct clog_error *err);
 int clog_bench(const struct target *target, int argc, char *argv[], struct clog_error *err);
 int clog_mount(const struct target *target, int argc, char *argv[], struct clog_error *err);
 
 /* Prints the sentence to stderr. Its control bytes become question marks, and a terminal gets the rest escaped. */
 void clog_say(struct clog_error *err);
+/* The same for a sentence that is no error. It first erases the line of progress. */
+void clog_warn(const char *format, ...) __attribute__((format(printf, 1, 2)));
 /* Calls clog_error_set(err, code, format, ...), and gives CLOG_FAILED. */
 #define clog_fail(...) (clog_error_set(__VA_ARGS__), CLOG_FAILED)
 /* Warns on stderr if the text has an ambiguous size or time, such as 1.000MB. */

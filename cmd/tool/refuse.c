@@ -3,6 +3,7 @@
 #include "base/error/error.h"
 #include "base/parse/parse.h"
 #include "cmd/tool/escape.h"
+#include "cmd/tool/progress.h"
 #include "cmd/tool/suggest.h"
 #include "cmd/tool/syntax.h"
 #include "service/service.h"
@@ -10,6 +11,7 @@
 
 #include <errno.h>
 #include <getopt.h>
+#include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
@@ -27,6 +29,17 @@ void clog_say(struct clog_error *err)
 	size_t used;
 	escaped[escape_text(err->text, strlen(err->text), true, escaped, &used)] = '\0';
 	fprintf(stderr, "clog: %s\n", isatty(STDERR_FILENO) ? escaped : err->text);
+}
+
+void clog_warn(const char *format, ...)
+{
+	struct clog_error notice = {0};
+	va_list arguments;
+	va_start(arguments, format);
+	vsnprintf(notice.text, sizeof notice.text, format, arguments);
+	va_end(arguments);
+	progress_erase();
+	clog_say(&notice);
 }
 
 void clog_warn_of_amounts(const char *text)

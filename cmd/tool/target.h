@@ -18,6 +18,7 @@ struct target {
 	const char *tls_folder; /* NULL: no TLS */
 	const char *token_file; /* NULL: no token */
 	const char *log;        /* NULL: the default log */
+	const char *history;    /* the place that the file names, or NULL */
 	bool all_logs;          /* set by a command that has to follow the changes of all */
 	bool with_mounts;       /* set by a command that names the mounts that cannot lock for the cluster */
 	bool with_notes;        /* set by a command that shows the server's notes about readers */

@@ -12,9 +12,9 @@
 #include <unistd.h>
 #include <yaml.h>
 
-enum { SERVER, TLS, TOKEN_FILE, KEY_COUNT };
+enum { SERVER, TLS, TOKEN_FILE, HISTORY, KEY_COUNT };
 
-static const char *const keys[KEY_COUNT] = {"server", "tls", "token-file"};
+static const char *const keys[KEY_COUNT] = {"server", "tls", "token-file", "history"};
 
 struct file {
 	const char *path;
@@ -42,8 +42,8 @@ static int take_pair(struct file *file, const yaml_node_t *key, const yaml_node_
 	while (found < KEY_COUNT && strcmp(name, keys[found]) != 0)
 		found++;
 	if (found == KEY_COUNT)
-		return refuse(file, key->start_mark, name, "is not a known key: expected server, tls or token-file",
-		              err);
+		return refuse(file, key->start_mark, name,
+		              "is not a known key: expected server, tls, token-file or history", err);
 	char *const stored = file->values[found];
 	if (stored[0] != '\0')
 		return refuse(file, key->start_mark, name, "is set twice", err);
@@ -52,7 +52,7 @@ static int take_pair(struct file *file, const yaml_node_t *key, const yaml_node_
 		              found == SERVER ? "must be HOST:PORT or a comma-separated list of such addresses"
 		                              : "must be a path",
 		              err);
-	if (found == SERVER || text[0] == '/')
+	if (found == SERVER || text[0] == '/' || (found == HISTORY && text[strcspn(text, ":/")] == ':'))
 		size = snprintf(stored, PATH_MAX, "%s", text);
 	else if (strncmp(text, "~/", 2) == 0 && file->home != NULL)
 		size = snprintf(stored, PATH_MAX, "%s%s", file->home, text + 1);
@@ -159,6 +159,7 @@ int target_complete(struct target *target, target_lookup_cb lookup, void *arg, s
 		target->tls_folder = file.values[TLS];
 	if (applies && target->token_file == NULL && file.values[TOKEN_FILE][0] != '\0')
 		target->token_file = file.values[TOKEN_FILE];
+	target->history = file.values[HISTORY][0] != '\0' ? file.values[HISTORY] : NULL;
 	target->search = !target->servers_told && target->tls_folder == NULL && target->token_file == NULL;
 	if (!target->servers_told && target->tls_folder != NULL)
 		take_from_folder(target);

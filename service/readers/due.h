@@ -3,7 +3,7 @@
  *
  * A record that the retention by age would drop before it is due is refused, unless a queue of its log has `keep`. A
  * *queue* is a reader with delivery settings, workers or waiting jobs. If the log has no queue, any reader with `keep`
- * will do. Readers that Kafka's groups have created do not count.
+ * will do. Readers that Kafka's groups have created do not count, nor does SERVICE_HISTORY_READER.
  *
  * A date without a zone is UTC. clog append warns on stderr if it reads --due or --header so, and the local time
  * differs. The mount cannot see its caller's zone, so it notes every such date in status/errors. If its own zone is

@@ -19,6 +19,8 @@
 #define SERVICE_READERS_MAX 10000u  /* the most readers, in all logs together */
 #define SERVICE_READER_SLOTS 16384u /* the ids of the readers that exist at one time differ modulo this */
 #define SERVICE_HOLDS_MAX 16384u    /* the limit of a member's pool of consumers that hold or await a reader */
+/* The reader with which `clog history save` holds retention back. It passes jobs that are not due yet. */
+#define SERVICE_HISTORY_READER "clog.history"
 
 /* What a reader's `keep` holds back from retention (excess.h), as last measured. All 0 from an older member. */
 struct service_excess {

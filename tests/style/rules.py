@@ -85,9 +85,10 @@ LAYERS = {
     "cmd/lock": {"cmd/tool", "cmd/options"},
     "cmd/mount": {"cmd/tool", "cmd/options", "cmd/lifecycle"},
     "cmd/queue": {"cmd/tool"},
-    "cmd/search": {"cmd/tool"},
+    "cmd/history": {"cmd/tool"},
+    "cmd/search": {"cmd/history", "cmd/tool"},
     "cmd/commands": {"cmd/append", "cmd/backup", "cmd/consume", "cmd/lock", "cmd/queue", "cmd/tool", "cmd/options",
-                     "cmd/lifecycle", "cmd/mount", "cmd/search"},
+                     "cmd/history", "cmd/lifecycle", "cmd/mount", "cmd/search"},
     "cmd/report": {"cmd/commands/status.h", "cmd/tool", "cmd/options"},
 }
 # The main headers of sub-folders. Their paragraph "May use:" names the module's other sub-folders, or single files of

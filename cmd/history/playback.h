@@ -1,0 +1,47 @@
+/* playback: gives the records of a life by their offsets, fastest in their order. It checks a whole file, and its name,
+ * before it gives any of its records, and fetches the next files meanwhile. Calls block. */
+#ifndef CLOG_CMD_HISTORY_PLAYBACK_H
+#define CLOG_CMD_HISTORY_PLAYBACK_H
+
+#include "cmd/history/pieces.h"
+#include "cmd/history/transfer.h"
+
+#define PLAYBACK_MEMORY_SIZE (36U << 20) /* bytes of records that all playbacks of a merge keep in memory */
+
+/* What the calls return besides 0 and the errors of history.h. -ENODATA is a gap before `file`. */
+enum {
+	PLAYBACK_END = LIFE_NONE, /* no file has the offset, or a higher one */
+	PLAYBACK_LATE,            /* the record is from after until_ns */
+};
+
+/* Zero it, and set the first fields. It must not move. */
+struct playback {
+	struct life life;
+	uint64_t until_ns;
+	size_t sharers; /* the number of playbacks that share the memory and the transfers; at least 1 */
+	/* For the caller to read. */
+	struct history_records records; /* its current record is the result */
+	struct life_file file;          /* with that record, or the one that an error is about */
+	struct clog_error error;
+	/* Private. */
+	bool has_file;   /* `records` has the records of `file`, or of one of its pieces */
+	bool is_dropped; /* `records` has only the offset, entry and time of a record that is too large to keep */
+	struct pieces pieces;
+	struct transfers ahead;
+	uint64_t ahead_end; /* the offset after the files in `ahead` */
+};
+
+/* Whether playback_peek gives this offset without a request to the place. */
+bool playback_has(const struct playback *playback, uint64_t offset);
+/* Sets the offset, entry and time of the current record. It fetches nothing ahead from `end` on. */
+int playback_peek(struct playback *playback, uint64_t offset, uint64_t end);
+/* After that has returned 0: sets the rest of the record, which is valid until the next call. */
+int playback_load(struct playback *playback);
+/* Lists the place again, and finds the first record from time_ns on, or `end` if there is none below that. After an
+ * error, *offset is where the search has stopped. *is_first says that the history has no earlier record. */
+int playback_seek(struct playback *playback, uint64_t time_ns, uint64_t end, uint64_t *offset, bool *is_first);
+/* Frees all memory, and forgets the listings. The playback can still be used. Call place_cancel first, unless it is
+ * right to wait for the files in flight. */
+void playback_rest(struct playback *playback);
+
+#endif
