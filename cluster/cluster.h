@@ -185,6 +185,8 @@ struct service_bytes cluster_copy_encode(const struct service_record *original, 
 bool cluster_copy_decode(struct service_bytes *attributes);
 /* The original's offset, from a copy's attributes; UINT64_MAX if they are not a copy's. */
 uint64_t cluster_copy_offset(struct service_bytes attributes);
+/* The original's time, from a copy's attributes; 0 if they are not a copy's. */
+uint64_t cluster_copy_time_ns(struct service_bytes attributes);
 
 /* What a log's entries say about its cluster. */
 struct cluster_contents {

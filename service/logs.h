@@ -89,6 +89,13 @@ static inline bool service_log_refuses(const struct service_log *log, uint64_t s
 	return !log->compact || (size > 0 && !removal_waits);
 }
 
+/* Whether retention trims the log to its size limit now: it is over the limit by an eighth, or at its cap. */
+static inline bool service_log_has_grown(const struct service_log *log)
+{
+	const uint64_t size = log->stream_end - log->stream_begin, limit = log->retain_bytes;
+	return limit > 0 && size > limit && (size - limit > limit / 8 || (log->cap != 0 && size >= log->cap));
+}
+
 /* Whether the log protects its keys' current values from trims and retention. */
 static inline bool service_log_spares_keys(const struct service_log *log)
 {

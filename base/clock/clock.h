@@ -6,6 +6,11 @@
 #include <time.h>
 
 #define CLOCK_TEXT_SIZE 32U /* bytes of a printed time, the NUL included */
+/* Two clocks that differ by more than this disagree, and a larger step of one clock is a jump. It is far above the
+ * delay of a message and the error of NTP. */
+#define CLOCK_FAR_NS (60 * UINT64_C(1000000000))
+/* 2023-06-10, before any system that runs clog was released. A clock that shows an earlier time was never set. */
+#define CLOCK_SET_NS (1686355200 * UINT64_C(1000000000))
 
 /* Reads a clock such as CLOCK_REALTIME. Safe in a signal handler. Code that runs in the simulator asks its
  * cluster_host instead. */

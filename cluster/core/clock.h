@@ -23,6 +23,8 @@
 #ifndef CLOG_CLUSTER_CORE_CLOCK_H
 #define CLOG_CLUSTER_CORE_CLOCK_H
 
+#include "base/clock/clock.h"
+
 #include <stddef.h>
 #include <stdint.h>
 
@@ -30,13 +32,8 @@ struct cluster;
 struct log_tail;
 struct peer;
 
-/* Two clocks that differ by more than this disagree, and a larger step of one clock is a jump. It is far above the
- * delay of a message and the error of NTP. */
-#define CLOCK_FAR_NS (60 * UINT64_C(1000000000))
 /* The longest time for which entries repeat their timestamp after the wall clock went back. */
 #define CLOCK_HOLD_NS (3600 * UINT64_C(1000000000))
-/* 2023-06-10, before any system that runs clog was released. A clock that shows an earlier time was never set. */
-#define CLOCK_SET_NS (1686355200 * UINT64_C(1000000000))
 /* How long a clock must disagree with the other members' before it counts as wrong. A process that was suspended
  * receives old messages first. */
 #define CLOCK_FAR_AFTER_MS 2000u

@@ -36,6 +36,12 @@ uint64_t cluster_copy_offset(struct service_bytes attributes)
 	return kept_decode(&attributes, &origin) ? origin.offset : UINT64_MAX;
 }
 
+uint64_t cluster_copy_time_ns(struct service_bytes attributes)
+{
+	struct kept_origin origin;
+	return kept_decode(&attributes, &origin) ? origin.time_ns : 0;
+}
+
 /* Restores the hidden log of a compacted log's kept records. It reads the owner's start first, because kept_add resets
  * the owner's count of compacted records. */
 static int add_companion(struct catalog *table, const struct service_log *saved, uint32_t owner_id)

@@ -7,7 +7,6 @@
 #include <sys/param.h>
 
 #define SEARCHES_MAX 256u    /* the most logs that are searched in one tick */
-#define SIZE_SLACK 8u        /* a log is trimmed once it is an eighth over its size limit, or at its cap */
 #define STEP_MS_MIN 1000u    /* the least time between two checks of a log's age */
 #define STEP_MS_MAX 3600000u /* the longest time between two checks of a log's age */
 #define PART_AGE_FACTOR 4u   /* with whole_parts, a part is cut once a record is this many spans old */
@@ -94,12 +93,6 @@ static void take(struct cluster *cluster, int status)
 	expiry->read.offset = expiry->low + (expiry->high - expiry->low) / 2;
 }
 
-static bool has_grown(const struct service_log *log)
-{
-	const uint64_t size = log->stream_end - log->stream_begin, limit = log->retain_bytes;
-	return limit > 0 && size > limit && (size - limit > limit / SIZE_SLACK || (log->cap != 0 && size >= log->cap));
-}
-
 /* Sets up the search for a log's first record to keep, and returns true, if a check by age or size is due. By age it
  * reads the first record first: if that is not past the limit, none is. */
 static bool begin(struct cluster *cluster, struct catalog_row *row, uint64_t now_ms)
@@ -107,7 +100,7 @@ static bool begin(struct cluster *cluster, struct catalog_row *row, uint64_t now
 	struct expiry *expiry = &cluster->expiry;
 	const struct service_log *log = &row->log;
 	const bool aged = log->retain_ns > 0 && now_ms >= row->look_ms && log->first_offset < log->next_offset;
-	if (!aged && (!has_grown(log) || row->sized_end == log->stream_end))
+	if (!aged && (!service_log_has_grown(log) || row->sized_end == log->stream_end))
 		return false;
 	if (aged)
 		row->look_ms = now_ms + step_ms(log->retain_ns);
@@ -293,7 +286,7 @@ bool expiry_awaits(struct cluster *cluster, uint32_t log, const struct service_r
 	const struct catalog_row *row = catalog_row(&cluster->machine.logs, log);
 	if (row == NULL || record->offset != readers_kept(&cluster->machine.logs.readers, log))
 		return false;
-	return has_grown(&row->log) ||
+	return service_log_has_grown(&row->log) ||
 	       (row->log.retain_ns > 0 && judge(cluster, &row->log, record->entry, record->time_ns) != FRESH);
 }
 
