@@ -11,9 +11,10 @@
 #include "cmd/tool/clog.h"
 
 #include "base/auth/auth.h"
-#include "base/error/error.h"
+#include "base/error/advice.h"
 #include "cluster/cluster.h"
 #include "cmd/backup/backup.h"
+#include "cmd/backup/backup_retention.h"
 #include "cmd/backup/fill.h"
 #include "cmd/commands/cert_notes.h"
 #include "cmd/options/options.h"
@@ -45,7 +46,7 @@ struct words {
 	const char *backup, *data;
 	const char *name, *cluster;
 	const char *only; /* the name of the one log to restore; NULL: all */
-	bool salvage;
+	bool salvage, no_retention, trim;
 	char host_name[CONFIG_NAME_SIZE];
 	struct tls_identity certified;
 };
@@ -71,8 +72,9 @@ static int sync_and_forget(struct log_disk *disk, int handle)
 
 struct restoring {
 	struct cluster_restore *restore;
-	const struct backup_state *state;
+	struct backup_state *state;
 	const char *only;
+	bool no_retention;
 	struct fill fill;
 	bool many;  /* write records to archive files, not as Raft entries in the single-log format of 0.1.0 */
 	bool begun; /* `base`, the point at which the Raft log starts, is set */
@@ -140,7 +142,9 @@ static int begin(struct restoring *to, const struct log_tail *base, struct clog_
 	to->begun = true;
 	to->base = *base;
 	const unsigned level = MAX(to->level, to->attributes ? SERVICE_QUEUE_LEVEL : 0);
-	int rc = cluster_restore_load(to->restore, to->state->data, to->state->size, to->many, level, err);
+	int rc = to->no_retention ? backup_retention_remove(to->state, err) : 0;
+	if (rc == 0)
+		rc = cluster_restore_load(to->restore, to->state->data, to->state->size, to->many, level, err);
 	if (rc == 0 && to->state->slips.count > 0)
 		rc = fill_agendas(to, err);
 	return rc == 0 ? cluster_restore_begin(to->restore, base, err) : rc;
@@ -237,11 +241,13 @@ static int take_settings(struct restoring *to, const char *path, struct clog_err
 }
 
 /* Copies the backup into the new data folder. Returns the number of losses (only with --salvage), or an error. */
-static int fill(struct backup_reader *reader, struct cluster_restore *restore, const char *only, struct clog_error *err)
+static int fill(struct backup_reader *reader, struct cluster_restore *restore, const struct words *words,
+                struct clog_error *err)
 {
 	struct restoring to = {.restore = restore,
 	                       .state = &reader->state,
-	                       .only = only,
+	                       .only = words->only,
+	                       .no_retention = words->no_retention,
 	                       .fill = {cluster_restore_log(restore), reader->state.compresses},
 	                       .many = reader->state.many || reader->state.attributes || reader->salvages};
 	uint64_t records;
@@ -252,7 +258,7 @@ static int fill(struct backup_reader *reader, struct cluster_restore *restore, c
 	progress_begin("restoring", records);
 	rc = backup_reader_run(reader, take_record, &to, err);
 	if (rc == 0 && reader->log == NULL)
-		rc = select_log(reader, only, true, err);
+		rc = select_log(reader, words->only, true, err);
 	if (rc == 0)
 		rc = follow_state(&to, err);
 	if (rc == 0)
@@ -320,6 +326,8 @@ static int tell(const struct backup_state *state, const struct words *words, str
 		        "clog: %s/" BACKUP_STATE " is damaged or missing; its copy was used, so nothing is lost\n",
 		        words->backup);
 	warn_of_versions(state);
+	if (words->no_retention)
+		report_change("the restored logs grow without limit until you set their retentions and caps again");
 	report_change("new records will reuse the offsets after the backup's end, so check any offset that a program "
 	              "has saved");
 	warn_of_owner(words->data);
@@ -353,6 +361,23 @@ static void discard(const char *data, bool existed)
 		rmdir(data);
 }
 
+/* If the restore has failed for lack of space, adds the options with which it would need less. */
+static void advise_on_space(struct backup_reader *reader, const struct words *words, uint64_t moment_ns,
+                            struct clog_error *err)
+{
+	uint64_t records;
+	if (err->code != -ENOSPC && err->code != -EDQUOT)
+		return;
+	const bool trims = !words->trim && !words->no_retention && backup_retention_would_trim(reader, moment_ns);
+	const bool narrows = words->only == NULL && backup_count(&reader->state, &records) > 1;
+	if (trims)
+		clog_error_advise(err, err->code,
+		                  narrows ? "use --trim to leave out expired records, or --log to restore a single log"
+		                          : "use --trim to leave out expired records");
+	else if (narrows)
+		clog_error_advise(err, err->code, "use a larger disk, or --log to restore a single log");
+}
+
 static int restore(struct backup_reader *reader, const struct words *words, struct clog_error *err)
 {
 	struct log_disk disk = *log_disk_posix();
@@ -367,15 +392,21 @@ static int restore(struct backup_reader *reader, const struct words *words, stru
 	}
 	options.random = backup_new_id(&reader->state, options.random) << 16; /* its top 48 bits: cluster id */
 	const bool existed = access(words->data, F_OK) == 0;
+	const uint64_t moment_ns = backup_retention_moment_ns(&reader->state); /* before --log hides other logs */
 	if (select_log(reader, words->only, reader->log != NULL, err) != 0 ||
 	    cluster_restore_open(&restore, &options, err) != 0)
 		return CLOG_FAILED;
-	const int losses = fill(reader, restore, words->only, err);
-	int rc = losses < 0 ? losses : sync_parent(words->data, err);
+	int rc = words->trim ? backup_retention_trim(reader, moment_ns, err) : 0;
+	const int losses = rc == 0 ? fill(reader, restore, words, err) : rc;
+	rc = losses < 0 ? losses : sync_parent(words->data, err);
 	if (rc == 0)
 		rc = cluster_restore_finish(restore, err);
 	else
 		discard(words->data, existed);
+	if (rc != 0)
+		advise_on_space(reader, words, moment_ns, err);
+	else if (!words->trim && !words->no_retention)
+		backup_retention_warn(reader, cluster_restore_log(restore));
 	cluster_restore_close(restore);
 	const int status = rc == 0 ? tell(&reader->state, words, err) : CLOG_FAILED;
 	if (status != CLOG_OK || losses == 0)
@@ -395,9 +426,15 @@ static int take_words(struct words *words, int argc, char *argv[], struct clog_e
 			words->cluster = optarg;
 		else if (found == OPTION_RESTORE_SALVAGE)
 			words->salvage = true;
+		else if (found == OPTION_RESTORE_NO_RETENTION)
+			words->no_retention = true;
+		else if (found == OPTION_RESTORE_TRIM)
+			words->trim = true;
 		else
 			return clog_refuse_option(found, argv, err);
 	}
+	if (words->no_retention && words->trim)
+		return clog_refuse(err, "--no-retention and --trim cannot be used together");
 	if (argc - optind != 2)
 		return clog_refuse_as(err, REFUSAL_USAGE_SHOWN,
 		                      "expected a backup folder (or - for stdin) and the data folder to create");

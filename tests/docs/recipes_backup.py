@@ -33,7 +33,8 @@ class Cluster(machines.MachinesTest):
         self.assertIn("3 records", admin.shell(job + "clog verify /mnt/backup/clog"))
 
         admin.shell("clog log create orders; seq 3 | clog append --log orders --lines --key k")
-        admin.shell("clog trim orders 1; clog backup /mnt/backup/clog; clog log remove orders --force")
+        admin.shell("clog trim orders 1; clog backup /mnt/backup/clog; clog retain orders --bytes 1")
+        admin.shell("clog backup /mnt/backup/clog; clog log remove orders --force")
         self.follow("One log")
         self.assertEqual(admin.shell("clog read orders-restored 0.."), "2\n3\n")
         self.assertIn('"key_text":"k"', admin.shell("clog read orders-restored 0 --json --text"))

@@ -126,13 +126,17 @@ class Settings(SettingsTest):
         alone = self.clog("backup -")
         self.create("t", 2, **ENFORCED)
         self.create("u", 1, flush_ms="1")
+        self.create("v", 2, flush_ms="1", retention_ms=WEEK, retention_bytes="1000000")
+        self.create("w", 1, cleanup_policy="compact", min_compaction_lag_ms=WEEK)
         self.clog("backup folder")
         self.edit(("flush.ms", DELETE, None), ("flush.messages", SET, "2"), name="u")
         self.shell(f"echo k:v | kcat -P -K: -b {ADDRESS} -t u")
         self.clog("--log u backup folder")
         for words, feed, expected in (("restore -", alone, {"log": {"segment.ms": "1"}}),
                                       ("restore folder", b"", {"t": ENFORCED, "u": {"flush.messages": "2"}}),
-                                      ("--log t restore folder", b"", {"t": ENFORCED, "log": {}})):
+                                      ("--log t restore folder", b"", {"t": ENFORCED, "log": {}}),
+                                      ("restore folder --no-retention", b"",
+                                       {"v": {"flush.ms": "1"}, "w": {"cleanup.policy": "compact"}})):
             self.member.stop()
             shutil.rmtree(self.member.data)
             self.run_program([clog(), *words.split(), self.member.data, "--name", "one"], feed, quiet=False)
