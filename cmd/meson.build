@@ -56,7 +56,8 @@ clog_commands_dep = declare_dependency(link_with: clog_commands_lib,
   dependencies: [options_dep, fs_dep, log_dep, service_dep, auth_dep, error_dep, uv_dep, jansson_dep])
 
 backup_lib = static_library('backup', 'backup/backup.c', 'backup/backup_block.c', 'backup/backup_code.c', 'backup/backup_origin.c', 'backup/backup_reader.c',
-  'backup/backup_salvage.c', 'backup/backup_slips.c', 'backup/backup_state.c', 'backup/fill.c',
+  'backup/backup_retention.c', 'backup/backup_salvage.c', 'backup/backup_slips.c', 'backup/backup_state.c',
+  'backup/fill.c',
   include_directories: root, implicit_include_directories: false,
   dependencies: [clog_commands_dep, cluster_dep, log_dep, error_dep, isal_dep, zstd_dep, dependency('threads')])
 backup_dep = declare_dependency(link_with: backup_lib, dependencies: [clog_commands_dep, cluster_dep, log_dep, error_dep])

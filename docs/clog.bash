@@ -45,7 +45,7 @@ _clog_words() {
     cert/) words='init member client renew install' ;;
     cert/*) words='--cluster --days --host --out --new-key --kafka' ;;
     backup/*) words='--log --records-only --permitted-only --trim --trim-topic --check-all --same-cluster --server --tls --token-file --quiet' ;;
-    restore/*) words='--log --name --cluster --salvage' ;;
+    restore/*) words='--log --no-retention --trim --name --cluster --salvage' ;;
     history/) words='save check --server --tls --token-file' ;;
     history/*) words='--now --all --server --tls --token-file --quiet' ;;
     verify/*) words='--any-cluster --json --digest' ;;

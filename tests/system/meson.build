@@ -25,6 +25,7 @@ folders = {
     'backup_jobs': 180,
     'backup_kept': 180,
     'backup_logs': 180,
+    'backup_retention': 180,
     'backup_rot': 240,
     'backup_settings': 120,
     'replaced': 120,
