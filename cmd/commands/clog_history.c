@@ -276,7 +276,7 @@ int clog_history(const struct target *target, int argc, char *argv[], struct clo
 	for (int i = 0; i < words.count; i++)
 		if (choice_check("log", words.logs[i], err) != CLOG_OK)
 			return CLOG_USAGE;
-	const int rc = place_open(&words.place, place, saves, err);
+	const int rc = place_open(&words.place, place, saves ? PLACE_WRITING : PLACE_READING, err);
 	if (rc != 0)
 		return rc == -EINVAL ? CLOG_USAGE : CLOG_FAILED;
 	const int status = saves ? save(&words, target, err) : check(&words, err);

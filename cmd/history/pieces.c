@@ -69,6 +69,7 @@ int pieces_read(struct pieces *pieces, bool again, struct history_records *recor
 {
 	struct buffer bytes = {0};
 	size_t size = 0;
+	history_records_finish(records); /* or each log would keep the memory of its largest record */
 	if (!again)
 		pieces->position = ftello(pieces->file);
 	const bool has_size = (!again || fseeko(pieces->file, pieces->position, SEEK_SET) == 0) &&

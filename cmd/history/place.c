@@ -28,7 +28,7 @@ static int prepare_rclone(struct place *place, const char *remote, struct clog_e
 	return 0;
 }
 
-int place_open(struct place *place, const char *text, bool writes, struct clog_error *err)
+int place_open(struct place *place, const char *text, enum place_use use, struct clog_error *err)
 {
 	const size_t size = strlen(text);
 	const bool is_remote = strncmp(text, PLACE_RCLONE, strlen(PLACE_RCLONE)) == 0;
@@ -39,8 +39,9 @@ int place_open(struct place *place, const char *text, bool writes, struct clog_e
 		                      PLACE_NAME_SIZE - 2);
 	const bool is_open_ended = text[size - 1] == '/' || (is_remote && text[size - 1] == ':');
 	(void)snprintf(place->name, sizeof place->name, "%s%s", text, is_open_ended ? "" : "/");
-	const int rc = is_remote ? prepare_rclone(place, text + strlen(PLACE_RCLONE), err)
-	                         : place_folder_check(text, writes, err);
+	const int rc = is_remote               ? prepare_rclone(place, text + strlen(PLACE_RCLONE), err)
+	               : use != PLACE_FALLBACK ? place_folder_check(text, use == PLACE_WRITING, err)
+	                                       : 0;
 	if (rc != 0)
 		return rc;
 	place->cancel = eventfd(0, EFD_CLOEXEC);

@@ -36,9 +36,15 @@ struct place {
 	uint64_t timeout_ns;
 };
 
-/* Checks the text, and that a folder exists. With `writes`, a folder must not be on FUSE, since a caching mount
- * confirms writes that it has not uploaded. -EINVAL is a mistake in the text. Call place_close only after 0. */
-int place_open(struct place *place, const char *text, bool writes, struct clog_error *err);
+/* How a place is used. A folder must exist, unless it is a fallback. */
+enum place_use {
+	PLACE_READING,
+	PLACE_FALLBACK, /* it is read, but maybe never */
+	PLACE_WRITING,  /* a folder must not be on FUSE, since a caching mount confirms writes that it has not uploaded */
+};
+
+/* Checks the text, and a folder. -EINVAL is a mistake in the text. Call place_close only after 0. */
+int place_open(struct place *place, const char *text, enum place_use use, struct clog_error *err);
 /* Kills the running and all later runs of rclone, whose calls then return -ECANCELED. */
 void place_cancel(struct place *place);
 void place_close(struct place *place);

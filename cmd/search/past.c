@@ -13,7 +13,7 @@
 
 int past_open(struct past *past, const char *place, struct clog_error *err)
 {
-	int rc = place_open(&past->place, place, false, err);
+	int rc = place_open(&past->place, place, past->is_default ? PLACE_FALLBACK : PLACE_READING, err);
 	if (rc != 0)
 		return rc == -EINVAL ? CLOG_USAGE : CLOG_FAILED;
 	rc = past->is_default ? LIFE_NONE : life_init_folder(&past->only, &past->place, err);

@@ -108,6 +108,10 @@ folders = {
     'grpc_memory': 120,
     'grpc_tls': 120,
   },
+  'history': {
+    'history_reading': 180,
+    'history_saving': 180,
+  },
   'http': {
     'browser': 120,
     'http_archive': 120,
@@ -376,5 +380,9 @@ foreach name, tests : {'lock': 'WithoutFaults', 'lock_faults': 'Faults', 'lock_s
 endforeach
 foreach name, tests : {'append_wait': ['OneMember', 'FullDisk'], 'append_outage': ['ThreeMembers']}
   test(name, python, args: ['-B', files('commands/append_wait.py'), clogd, tests], depends: clog, suite: ['system', 'long'], timeout: 360)
+endforeach
+foreach name, tests : {'history_stores': ['WebDav', 'S3', 'Misbehaving'], 'history_faults': ['Faults', 'FaultsInAFolder', 'FaultsInS3']}
+  test(name, python, args: ['-B', files('history/history_stores.py'), clogd, tests], depends: clog, suite: ['system', 'long'],
+    timeout: 900, priority: 1)
 endforeach
 test('containers', python, args: ['-B', files('daemon/containers.py'), clogd], depends: clog, suite: ['system', 'long'], timeout: 240)

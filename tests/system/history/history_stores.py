@@ -1,0 +1,307 @@
+"""History through rclone, and through kills and outages. The release check also uses a real S3 server."""
+
+import glob
+import os
+import random
+import signal
+import subprocess
+import threading
+
+import search_path  # noqa: F401
+import member
+import object_store
+from cluster import ClusterTest
+from effort import by_effort, thorough_only
+from history_case import HistoryTest, WithHistory, lines, pass_midnight
+from member import read
+from searching import PIPES
+from wait import until
+
+SEED = int(os.environ.get("CLOG_SEED") or random.randrange(1 << 32))
+
+
+def is_running(pid):
+    try:
+        return b") Z " not in read(f"/proc/{pid}/stat")
+    except (FileNotFoundError, ProcessLookupError):
+        return False
+
+
+class WithStore:
+    kind = object_store.WebDav
+
+    def open_store(self):
+        self.store = self.kind(self.member.folder + "/store")
+        self.addCleanup(self.store.kill)
+        self.store.start()
+        self.variables = self.store.environment
+        return self.store.place
+
+
+class WebDav(WithStore, HistoryTest):
+    def setUp(self):
+        super().setUp()
+        self.place = self.open_store()
+
+    def test_logs_with_any_name_are_saved_checked_and_read(self):
+        names = ["--config", "-v", "x" * 255, "orders@1"]
+        for number, log in enumerate(names):
+            os.mkdir(self.member.path(log))
+            self.clog("append", "--lines", "--log=" + log, feed=lines(15 * number, 15 * number + 15), quiet=False)
+        self.say(f"history save {self.place} --now -- {' '.join(names)}")
+        for log in names:
+            self.shell(f"echo 15 > mnt/{log}/first")
+        self.assertEqual(self.say(f"read --merge * 0.. --history {self.place}"), lines(0, 60))
+        self.assertEqual(self.say(f"history check {self.place} --all").count(b"records 0..14 in 2 files"), 4)
+        self.store.download(self.old)
+        self.assertEqual(sorted(os.listdir(self.old)), sorted(names))
+        life, = os.listdir(self.old + "/-v")
+        self.assertEqual(self.say(f"read 3..4 --history {self.place}/-v/{life}"), lines(18, 20))
+
+    def test_an_outage_releases_nothing_and_a_follow_outlasts_it(self):
+        self.put(0, 20)
+        self.say(f"history save {self.place} orders")
+        self.say("trim orders 20")
+        self.put(20, 40)
+        self.store.kill()
+        self.say(f"history save {self.place} orders", status=1, warns=f"cannot list {self.place}/: .*connection refused")
+        self.assertEqual(self.reader(), 20)
+        self.assertEqual(self.say(f"read orders 20.. --history {self.place}", warns=".*; reading from the cluster instead"),
+                         lines(20, 40))
+        self.say(f"read orders 0.. --history {self.place}", status=1, warns="cannot read record 0 .*connection refused")
+        follow = self.begin("read", "orders", "0..", "-f", "--history", self.place, **PIPES)
+        self.assertRegex(follow.stderr.readline(), b"connection refused; trying again\n")
+        self.store.start()
+        self.assertEqual(follow.stdout.read(4000), lines(0, 40))
+
+
+@thorough_only("needs dev/deps s3")
+class S3(WebDav):
+    kind = object_store.S3
+
+    def test_a_file_costs_four_requests_to_save_and_two_to_read(self):
+        counter = object_store.Counter(self.store)
+        self.addCleanup(counter.close)
+        self.put(0, 205)
+        self.say(f"history save {self.place} orders")
+        self.assertEqual(counter.take(), {"PUT": 20, "HEAD": 2 * 20, "GET": 20 + 2})
+        self.say(f"history save {self.place} orders")
+        self.assertEqual(counter.take(), {"GET": 1}, "a run without work")
+        self.say("trim orders 200")
+        self.assertEqual(self.say(f"read orders 0.. --history {self.place}"), lines(0, 205))
+        self.assertEqual(counter.take(), {"HEAD": 20, "GET": 20 + 2})
+        self.assertEqual(self.say(f"read orders 123 --history {self.place}"), lines(123, 124))
+        self.assertEqual(counter.take(), {"HEAD": 1, "GET": 1 + 2})
+
+    def test_a_missing_bucket_is_not_created(self):
+        self.put(0, 10)
+        self.say("history save rclone:store:typo/clog orders", status=1)
+        self.assertRegex(self.complaint, "does not exist yet.*\n.*cannot write")
+        self.assertEqual(self.reader(), 0)
+
+
+class Misbehaving(HistoryTest):
+    """rclone's remote is the folder `old`, and a script stands between clog and rclone."""
+
+    def setUp(self):
+        super().setUp()
+        self.variables = {"RCLONE_CONFIG": "/dev/null", "RCLONE_CONFIG_R_TYPE": "alias", "RCLONE_CONFIG_R_REMOTE": self.old}
+        self.put(0, 30)
+
+    def on_second_file(self, verb, action):
+        self.script("rclone", f"""cat > input.$$
+            case "$* $(head -c 20 input.$$)" in *" {verb} "*{10:020}-*|*" {verb} "*" {10:020}") {action};; esac
+            exec /usr/bin/rclone "$@" < input.$$""")
+
+    def save(self, **options):
+        return self.say("history save rclone:r: orders", **options).decode()
+
+    def test_a_success_of_rclone_proves_nothing(self):
+        for verb, action, cause in (("rcat", "exit 0", "is empty or missing"),
+                                    ("rcat", "printf x | dd of=input.$$ seek=30 bs=1 conv=notrunc", "is damaged"),
+                                    ("cat", '/usr/bin/rclone "$@" < input.$$ | head -c -1; exit', "is damaged")):
+            self.on_second_file(verb, action)
+            self.save(status=1, warns=f"cannot save 'orders': the store has not kept what was written: .*zst {cause}")
+            self.assertEqual(self.reader(), 10)
+        self.on_second_file("none", ":")
+        self.assertIn("20 records saved", self.save())
+        self.assertEqual(self.plain(), lines(0, 30))
+
+    def test_a_failure_is_repeated_and_its_text_stays_one_line(self):
+        self.on_second_file("rcat", "echo >> tries; printf '2026/03/01 12:00:00 Failed: a\\nb\\033[31m\\n' >&2; exit 1")
+        self.save(status=1, warns=r".*cannot write rclone:r:orders/.*: rclone exited with status 1: Failed: a b\?\[31m")
+        self.assertEqual(read(self.member.folder + "/tries"), b"\n" * 3)
+        self.on_second_file("rcat", "mkdir failed && exit 5")
+        self.save()
+        self.assertEqual(self.reader(), 30)
+
+    def hang(self):
+        """Makes the upload of the second file wait for a line in the pipe `go`."""
+        self.shell("mkfifo go")
+        self.on_second_file("rcat", "echo $$ > pid.new; mv pid.new pid; read line < go")
+
+    def hanging(self):
+        until(lambda: os.path.exists(self.member.folder + "/pid"))
+        return int(read(self.member.folder + "/pid"))
+
+    def test_rclone_has_a_deadline(self):
+        self.script("rclone", "mkfifo go; echo $$ > pid; exec >&-; read line < go")
+        self.variables["CLOG_RCLONE_TIMEOUT"] = "1s"
+        self.save(status=1, warns="cannot list rclone:r:: rclone timed out after 1s; .*CLOG_RCLONE_TIMEOUT")
+        self.variables["CLOG_RCLONE_TIMEOUT"] = "soon"
+        self.save(status=2, warns="invalid CLOG_RCLONE_TIMEOUT 'soon': .*")
+
+    def test_rclone_dies_with_its_saver_and_the_next_one_waits_for_that(self):
+        self.hang()
+        first = self.begin("history", "save", "rclone:r:", "orders")
+        pid = self.hanging()
+        until(lambda: self.reader() == 10)
+        self.on_second_file("none", ":")
+        self.variables["CLOG_TERMINAL"] = "1"
+        second = self.begin("history", "save", "rclone:r:", "orders", **PIPES)
+        self.assertEqual(second.stderr.readline(), b"clog: waiting for another process that saves 'orders'\n")
+        first.kill()
+        until(lambda: not is_running(pid))
+        self.assertIn(b"20 records saved", second.communicate(timeout=120)[0])
+        self.assertEqual(self.plain(), lines(0, 30))
+
+    def test_a_saver_whose_reader_was_moved_back_starts_over(self):
+        self.hang()
+        saver = self.begin("history", "save", "rclone:r:", "orders", **PIPES)
+        self.hanging()
+        until(lambda: self.reader() == 10)
+        self.flip(self.files()[0])
+        self.say("reader move orders/clog.history 0")
+        self.shell("echo > go")
+        self.assertEqual((saver.communicate(timeout=120)[1], saver.returncode), (b"", 0))
+        self.assertEqual((self.plain(), self.reader()), (lines(0, 30), 30))
+
+    def test_a_read_ends_without_waiting_for_the_files_that_it_fetches_ahead(self):
+        self.save()
+        self.shell("mkfifo go")
+        self.on_second_file("cat", "read line < go")
+        self.assertEqual(self.say("read orders 0.. -n 2 --history rclone:r:"), lines(0, 2))
+
+    def test_a_listing_is_bounded_and_its_names_lead_nowhere(self):
+        self.script("rclone", "seq 100001 | sed 's/^/1;/'")
+        self.save(status=1, warns="rclone:r:: too many files in one folder .at most 100000.")
+        self.script("rclone", "yes")
+        self.save(status=1, warns="rclone:r:: too many files in one folder .*")
+        self.script("rclone", "echo \"$*\" >> calls; printf '0;../\\n0;a/../../b/\\n0;/\\n;\\nrubbish\\n0;a b/\\n'")
+        self.say("history check rclone:r:", status=1, warns="rclone:r: has no history")
+        self.assertEqual(read(self.member.folder + "/calls").count(b"\n"), 1)
+
+    def test_a_missing_rclone_is_named(self):
+        self.variables["PATH"] = self.old
+        self.save(status=1, warns="cannot run rclone, which rclone:r: needs; install it, or check PATH")
+
+
+class Faults(WithStore, WithHistory, ClusterTest):
+    """Two savers under a tiny retention are killed again and again, while a writer and a follower go on."""
+
+    certificates = False
+    limit_s = 300
+    span = 20_000
+    kills, batch = 30, 250
+
+    def add_member(self, number, *more):
+        return super().add_member(number, "--grpc", f"{self.net}.{number}:8400")
+
+    def setUp(self):
+        pass_midnight()
+        super().setUp()
+        print("seed", SEED)
+        self.dice = random.Random(SEED)
+        self.target = ("--server", ",".join(f"{self.net}.{number}:8400" for number in (1, 2, 3)))
+        self.old = self.member.folder + "/old"
+        self.shell("mkdir old mnt/orders")
+        self.place = self.open_store() if self.kind else self.old
+        self.count_written = 0
+
+    def write(self):
+        count = self.dice.randrange(self.batch, 4 * self.batch)
+        self.writer.stdin.write(lines(self.count_written, self.count_written + count))
+        self.writer.stdin.flush()
+        self.count_written += count
+
+    def saver(self):
+        now = ["--now"] if self.dice.random() < 0.3 else []
+        with open(self.member.folder + "/savers", "ab") as said:
+            return self.begin("history", "save", self.place, "orders", *now, stdout=said, stderr=said)
+
+    def calls_of(self, savers):
+        """How many reads and writes they have made: a measure of their progress that needs no clock."""
+        return sum(int(line.split()[1]) for saver in savers if saver.poll() is None
+                   for line in read(f"/proc/{saver.pid}/io").splitlines() if line.startswith(b"sysc"))
+
+    def kill_one(self, savers):
+        """Lets both run for a while, and kills one. Returns whether that was still running."""
+        wanted = self.calls_of(savers) + self.dice.randrange(by_effort(150, 400))
+        until(lambda: any(saver.poll() is not None for saver in savers) or self.calls_of(savers) >= wanted, 120)
+        victim = self.dice.choice(savers)
+        victim.kill()
+        return victim.wait(20) == -signal.SIGKILL
+
+    def set_store(self, is_up):
+        if self.kind:
+            self.store.start() if is_up else self.store.kill()
+        else:
+            os.rename(*(self.old + ".away", self.old)[::1 if is_up else -1])
+
+    def test_the_history_equals_the_input(self):
+        self.say(f"history save {self.place} orders")
+        self.say("retain orders --bytes 1000")
+        self.writer = self.begin("append", "--lines", "--wait", "--log", "orders", stdin=subprocess.PIPE,
+                                 stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+        followed = bytearray()
+        follow = self.begin("read", "orders", "0..", "-f", "--history", self.place, **PIPES)
+        threading.Thread(target=lambda: [followed.extend(line) for line in follow.stdout], daemon=True).start()
+        self.write()
+        until(lambda: followed)
+        follow.send_signal(signal.SIGSTOP)
+        savers, kills = [], 0
+        while kills < self.kills:
+            self.write()
+            savers = [saver for saver in savers if saver.poll() is None]
+            savers += [self.saver() for _ in range(2 - len(savers))]
+            if not self.kill_one(savers):
+                continue
+            kills += 1
+            if kills in (10, 13):
+                self.set_store(is_up=kills == 13)
+            if kills in (11, 17, 24):
+                follow.send_signal(signal.SIGSTOP if kills == 17 else signal.SIGCONT)
+            if kills == 20:
+                leader = self.leading()
+                leader.kill()
+            if kills == 25:
+                leader.launch()
+        self.writer.stdin.close()
+        self.assertEqual(self.writer.wait(120), 0)
+        for saver in savers:
+            saver.wait(300)
+        self.say(f"history save {self.place} orders --now")
+        until(lambda: int(read(self.leading().path("orders/first"))) >= self.count_written - 12, 60, "all is trimmed")
+        expected = lines(0, self.count_written)
+        self.assert_same(self.say(f"read orders 0.. --history {self.place}"), expected, "clog read")
+        self.assertRegex(self.say(f"history check {self.place} --all").decode(), r"\A\S+ records 0\.\..*\n\Z")
+        if self.kind:
+            self.store.download(self.old)
+        self.assert_same(self.shell("zstd -dc old/orders/*/*/*.zst"), expected, "zstd -dc")
+        self.assertEqual(glob.glob(self.old + "/*/*/*/.unfinished*"), [])
+        until(lambda: len(followed) >= len(expected) or follow.poll() is not None, 120, "the follower has all")
+        self.assert_same(bytes(followed), expected, "clog read --follow")
+        self.assertNotRegex(read(self.member.folder + "/savers").decode(), "lacks|other records|past the log's end")
+
+
+class FaultsInAFolder(Faults):
+    kind = None
+
+
+@thorough_only("needs dev/deps s3")
+class FaultsInS3(Faults):
+    kind = object_store.S3
+
+
+if __name__ == "__main__":
+    member.main()

@@ -1,0 +1,126 @@
+"""Servers on loopback that keep history, as rclone's remote `store`. Their keys are made up and their endpoint is
+explicit, so rclone looks for no cloud's credentials."""
+
+import asyncio
+import collections
+import json
+import os
+import re
+import socket
+import subprocess
+import threading
+
+from wait import until
+
+WEED = "/opt/clog-tests/seaweedfs/bin/weed"  # from `dev/deps s3`
+PORT, COUNTED_PORT = 8333, 8334
+
+
+def listens(port):
+    with socket.socket() as probe:
+        return probe.connect_ex(("127.0.0.1", port)) == 0
+
+
+class Store:
+    """`place` names it to clog, in a process with `environment`. Its files outlast a kill."""
+
+    place = "rclone:store:bucket/clog"
+
+    def __init__(self, folder):
+        self.folder, self.process = folder, None
+        os.makedirs(folder + "/data")
+        self.environment = {"RCLONE_CONFIG": folder + "/rclone.conf", "HOME": folder, "AWS_CA_BUNDLE": "",
+                            "AWS_EC2_METADATA_DISABLED": "true", "NO_PROXY": "127.0.0.1"}
+        self.use_port(PORT)
+
+    def use_port(self, port):
+        with open(self.environment["RCLONE_CONFIG"], "w", encoding="ascii") as file:
+            file.write("[store]\n" + self.remote(f"http://127.0.0.1:{port}"))
+
+    def rclone(self, *words):
+        """Whether it succeeds."""
+        return subprocess.run(["rclone", "--retries=1", "--low-level-retries=1", *words], capture_output=True,
+                              env=os.environ | self.environment, timeout=600, check=False).returncode == 0
+
+    def start(self):
+        with open(self.folder + "/said", "ab") as said:
+            self.process = subprocess.Popen(self.command(), stdin=subprocess.DEVNULL, stdout=said, stderr=said,
+                                            cwd=self.folder, env=os.environ | self.environment)
+        until(lambda: listens(PORT) and self.rclone("copyto", self.folder + "/rclone.conf", "store:bucket/ready",
+                                                    "--ignore-times"), 60, "the store takes a file")
+
+    def kill(self):
+        if self.process:
+            self.process.kill()
+            self.process.wait(20)
+        self.process = None
+
+    def download(self, folder):
+        """Copies the place."""
+        assert self.rclone("copy", self.place.removeprefix("rclone:"), folder)
+
+
+class WebDav(Store):
+    """Debian's rclone as the server. It writes in place, so a killed upload leaves a part of a file."""
+
+    def remote(self, url):
+        return f"type = webdav\nurl = {url}\n"
+
+    def command(self):
+        os.makedirs(self.folder + "/data/bucket/clog", exist_ok=True)
+        return ["rclone", "serve", "webdav", "--addr", f"127.0.0.1:{PORT}", "--dir-cache-time=0", "data"]
+
+
+class S3(Store):
+    """SeaweedFS."""
+
+    def remote(self, url):
+        return (f"type = s3\nprovider = Other\nenv_auth = false\naccess_key_id = made-up\n"
+                f"secret_access_key = made-up-too\nendpoint = {url}\n")
+
+    def command(self):
+        assert os.path.exists(WEED), "SeaweedFS is missing: run 'dev/deps s3'"
+        with open(self.folder + "/s3.json", "w", encoding="ascii") as file:
+            json.dump({"identities": [{"name": "test", "actions": ["Admin", "Read", "Write", "List"], "credentials": [
+                {"accessKey": "made-up", "secretKey": "made-up-too"}]}]}, file)
+        return [WEED, "server", "-ip=127.0.0.1", "-dir=data", "-s3", f"-s3.port={PORT}", "-s3.config=s3.json",
+                "-master.telemetry=false", "-master.volumeSizeLimitMB=2048", "-volume.max=64"]
+
+
+class Counter:
+    """A proxy in front of a store, which counts the requests by their methods, and delays each."""
+
+    def __init__(self, store, delay_s=0.0):
+        self.requests, self.delay_s = collections.Counter(), delay_s
+        self.loop = asyncio.new_event_loop()
+        self.server = self.loop.run_until_complete(asyncio.start_server(self.serve, "127.0.0.1", COUNTED_PORT))
+        threading.Thread(target=self.loop.run_forever, daemon=True).start()
+        store.use_port(COUNTED_PORT)
+
+    def close(self):
+        self.loop.call_soon_threadsafe(self.server.close)
+        until(lambda: not listens(COUNTED_PORT))
+
+    def take(self):
+        """The counts since the last call."""
+        counts, self.requests = self.requests, collections.Counter()
+        return counts
+
+    async def copy(self, source, sink, counts):
+        """A client sends no request before the last one's answer, so each begins a read."""
+        try:
+            while data := await source.read(1 << 20):
+                if counts and (request := re.match(rb"([A-Z]+) /\S* HTTP/1\.1\r\n", data)):
+                    self.requests[request[1].decode()] += 1
+                    due = self.loop.create_future()
+                    self.loop.call_later(self.delay_s, due.set_result, None)
+                    await due
+                sink.write(data)
+                await sink.drain()
+        except ConnectionError:
+            pass
+        sink.close()
+
+    async def serve(self, from_client, to_client):
+        from_store, to_store = await asyncio.open_connection("127.0.0.1", PORT, limit=1 << 20)
+        await asyncio.gather(self.copy(from_client, to_store, True), self.copy(from_store, to_client, False))
