@@ -206,19 +206,6 @@ static struct progress_piece take_mark(struct pass *pass, struct round_queue *qu
 
 /* ---- The steps ---- */
 
-/* A queue's row must outlast its file. Otherwise a power cut could bring the file back, and all of it would be sent. */
-static int remove_retired(const struct round *round)
-{
-	int rc = 0;
-	bool has_removed = false;
-	for (size_t i = 0; i < round->queue_count && rc == 0; i++) {
-		if (round->queues[i].is_retired)
-			rc = directory_remove(round->dir, round->queues[i].file);
-		has_removed = has_removed || round->queues[i].is_retired;
-	}
-	return rc == 0 && has_removed ? directory_sync_folder(round->dir, round->folder) : rc;
-}
-
 static void skip_freed(const struct round *round)
 {
 	for (struct round_queue *queue = round->queues; queue < round->queues + round->queue_count; queue++) {
@@ -315,8 +302,7 @@ static int save(struct round *round)
 	int rc = 0;
 	for (size_t i = 0; i < round->queue_count && rc == 0; i++) {
 		const struct progress_row *const row = &round->queues[i].standing.row;
-		if (!round->queues[i].is_retired &&
-		    (row->next.position > 0 || row->user != round->queues[i].file->user))
+		if (row->next.position > 0 || row->user != round->queues[i].file->user)
 			rc = buffer_add(&rows, row, sizeof *row);
 	}
 	round->progress.sequence++;
@@ -324,6 +310,20 @@ static int save(struct round *round)
 		rc = progress_save(round->dir, round->folder, &round->progress, &round->pieces, &rows);
 	buffer_finish(&rows);
 	return rc;
+}
+
+/* Only after the save: the state before it may have a batch with their lines, which a restart would have to repeat.
+ * The next save lacks their rows, so the removal is synced. A file that a power cut brought back would be sent anew. */
+static int remove_retired(const struct round *round)
+{
+	int rc = 0;
+	bool has_removed = false;
+	for (size_t i = 0; i < round->queue_count && rc == 0; i++) {
+		if (round->queues[i].is_retired)
+			rc = directory_remove(round->dir, round->queues[i].file);
+		has_removed = has_removed || round->queues[i].is_retired;
+	}
+	return rc == 0 && has_removed ? directory_sync_folder(round->dir, round->folder) : rc;
 }
 
 /* The last newline stays, so that the file's last byte always shows whether a line is unfinished. */
@@ -347,7 +347,7 @@ void round_run(struct round *round)
 {
 	const bool has_batch = round->progress.batch.flags & PROGRESS_BATCH;
 	round->bytes = malloc(LINE_SIZE_MAX);
-	int rc = round->bytes != NULL ? remove_retired(round) : -ENOMEM;
+	int rc = round->bytes != NULL ? 0 : -ENOMEM;
 	if (rc == 0) {
 		skip_freed(round);
 		drop_lines(round);
@@ -359,6 +359,8 @@ void round_run(struct round *round)
 		sync_lines(round);
 	if (rc == 0)
 		rc = save(round);
+	if (rc == 0)
+		rc = remove_retired(round);
 	if (rc == 0) {
 		free_space(round);
 		note_next_times(round);

@@ -1,6 +1,6 @@
 /* round: the blocking work for one log. It has its own copy of the log's state, so it can run on any thread.
  *
- * In this order it removes the queues that are done with, drops lines, makes a batch, saves the progress, and frees
+ * In this order it drops lines, makes a batch, saves the progress, removes the queues that are done with, and frees
  * space. If it fails, the copy is void, and nothing was freed that the old state needs. */
 #ifndef CLOG_FS_SPOOL_ROUND_H
 #define CLOG_FS_SPOOL_ROUND_H

@@ -10,7 +10,7 @@
  *    it. A log's queues are sent in the order of their marks.
  * 5. A log has one batch at a time. Its lines, and then its description with a random id, are synced before it is sent.
  *    So a retry is the same append, even after a power cut. A batch that was certainly refused is taken apart again.
- * 6. Bytes are freed only after the progress that makes them needless is synced.
+ * 6. Bytes are freed, and queues removed, only after the progress that makes them needless is synced.
  * 7. A queue is *sealed* once nobody can write to it, which ends its last line. If its open files have ended with a
  *    mount, the kernel may still write to it, and only a lease shows when that is over.
  * 8. The loop never touches the directory, except at the start. Threads of the spool's own do, so that a hung disk

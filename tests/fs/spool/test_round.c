@@ -226,6 +226,53 @@ static void a_torn_save_leaves_the_state_before(void **state)
 	buffer_finish(&rows);
 }
 
+/* Leaves a batch of two queues that is acknowledged only in memory, and retires the first of them. */
+static void retire_after_a_batch(void)
+{
+	put_text(0, "rotated\n", 10);
+	put_text(1, "open\n", 20);
+	run(true, ROUND_BATCH_SIZE);
+	acknowledge();
+	queues[0].is_retired = true;
+}
+
+static void a_retired_queue_stays_while_the_saved_batch_needs_it(void **state)
+{
+	struct buffer rows = {0};
+	(void)state;
+	retire_after_a_batch();
+	/* The next round gets no further than its save, as in a crash. */
+	assert_int_equal(renameat(dir.fd, FOLDER "/state.0", dir.fd, "aside"), 0);
+	assert_int_equal(mkdirat(dir.fd, FOLDER "/state.0", 0700), 0);
+	current.makes_records = false;
+	round_run(&current);
+	assert_int_equal(current.status, -EISDIR);
+	assert_int_equal(unlinkat(dir.fd, FOLDER "/state.0", AT_REMOVEDIR), 0);
+	assert_int_equal(renameat(dir.fd, "aside", dir.fd, FOLDER "/state.0"), 0);
+
+	queues[0].is_retired = false;
+	assert_int_equal(progress_load(&dir, FOLDER, &current.progress, &current.pieces, &rows), 0);
+	run(true, ROUND_BATCH_SIZE);
+	assert_false(current.is_spoiled);
+	assert_values("rotated\nopen\n");
+	buffer_finish(&rows);
+}
+
+/* A crash between the save and the removal leaves the file, which must then count as sent. */
+static void the_row_of_a_retired_queue_outlasts_its_file(void **state)
+{
+	struct buffer rows = {0};
+	(void)state;
+	retire_after_a_batch();
+	run(false, 0);
+	assert_int_equal(directory_open_queue(&dir, &files[0], O_RDONLY), -ENOENT);
+	assert_int_equal(progress_load(&dir, FOLDER, &current.progress, &current.pieces, &rows), 0);
+	const struct progress_row *const row = rows.data;
+	assert_int_equal(row->number, files[0].number);
+	assert_int_equal(row->sent.position, written[0].size);
+	buffer_finish(&rows);
+}
+
 /* Adds each record to the text of its queue. A record of the greatest size is a part of a longer line. */
 static void gather(struct buffer sent[QUEUES])
 {
@@ -289,6 +336,8 @@ int main(void)
 		TEST(a_batch_whose_lines_have_changed_is_spoiled),
 		TEST(a_drop_takes_one_users_oldest_lines_and_spares_the_batch),
 		TEST(a_torn_save_leaves_the_state_before),
+		TEST(a_retired_queue_stays_while_the_saved_batch_needs_it),
+		TEST(the_row_of_a_retired_queue_outlasts_its_file),
 		TEST(random_writes_arrive_whole_and_every_batch_can_be_repeated),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
