@@ -1,7 +1,8 @@
 # What a machine needs to run clogd or clog mount as a service: units, their user, folders and examples of configurations.
 systemd_dir = get_option('prefix') / 'lib'
 examples_dir = manual_dir / 'examples'
-foreach unit : ['clogd.service', 'clog-mount@.service', 'clog-mount-settings@.service']
+foreach unit : ['clogd.service', 'clog-mount@.service', 'clog-mount-settings@.service', 'clog-history.service',
+                'clog-history.timer']
   configure_file(input: unit + '.in', output: unit,
     configuration: {'bindir': get_option('prefix') / get_option('bindir'), 'manual': get_option('prefix') / manual_dir,
       'libexecdir': get_option('prefix') / get_option('libexecdir')},
@@ -11,7 +12,8 @@ install_data('mount.fuse.clog', install_dir: get_option('sbindir'), install_mode
 install_data('clog-users', install_dir: get_option('libexecdir') / 'clog', install_mode: 'rwxr-xr-x')
 install_data('sysusers.conf', rename: 'clog.conf', install_dir: systemd_dir / 'sysusers.d')
 install_data('tmpfiles.conf', rename: 'clog.conf', install_dir: systemd_dir / 'tmpfiles.d')
-install_data('after-clog.conf', 'clogd.yaml', 'mount.conf', 'without-mount.conf', install_dir: examples_dir)
+install_data('after-clog.conf', 'clogd.yaml', 'history.conf', 'mount.conf', 'without-mount.conf',
+  install_dir: examples_dir)
 
 # The licences, of clog and of libraft, which is linked into it.
 install_data('../../LICENSE', '../../NOTICE', '../licenses/LGPL-3', '../licenses/GPL-3', install_dir: manual_dir)

@@ -4,6 +4,7 @@ import re
 import sys
 import unittest
 
+from history import History  # noqa: F401 (unittest finds it here)
 from machine import ROOT, SERVER, Container, Emulated, set_apart
 from pages import blocks, text
 from spool import OldKernel, Spool  # noqa: F401 (unittest finds them here)

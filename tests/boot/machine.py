@@ -130,10 +130,11 @@ class Machine(unittest.TestCase):
         source = ROOT / "deploy/systemd"
         shutil.copy(source / "mount.fuse.clog", self.root / "usr/sbin")
         self.write("usr/libexec/clog/clog-users", (source / "clog-users").read_text(encoding="utf-8"), 0o755)
-        for name in ("clogd.service", "clog-mount@.service", "clog-mount-settings@.service"):
+        for name in ("clogd.service", "clog-mount@.service", "clog-mount-settings@.service", "clog-history.service",
+                     "clog-history.timer"):
             unit = (source / f"{name}.in").read_text(encoding="utf-8")
             self.write(f"usr/lib/systemd/system/{name}", re.sub(r"@(\w+)@", lambda key: FOLDERS[key[1]], unit))
-        for name in ("after-clog.conf", "clogd.yaml", "mount.conf", "without-mount.conf"):
+        for name in ("after-clog.conf", "clogd.yaml", "history.conf", "mount.conf", "without-mount.conf"):
             self.write(f"usr/share/doc/clog/examples/{name}", (source / name).read_text(encoding="utf-8"))
         for name in ("sysusers", "tmpfiles"):
             shutil.copy(source / f"{name}.conf", self.root / f"usr/lib/{name}.d/clog.conf")

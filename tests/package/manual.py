@@ -26,10 +26,12 @@ def citing(top, prefix, shell):
     texts = {"clog help " + command: text for command, text in details.items() if ".md" in text}
     texts |= {command: shell(command) for command in ("clog help", "clogd --help", "clog help acl")}
     for pattern in ("share/man/man1/clog.1*", "share/man/man8/clogd.8*", "share/doc/clog/examples/clogd.yaml",
-                    "share/doc/clog/examples/mount.conf", "share/doc/clog/examples/after-clog.conf"):
+                    "share/doc/clog/examples/mount.conf", "share/doc/clog/examples/after-clog.conf",
+                    "share/doc/clog/examples/history.conf"):
         path, = Path(top + prefix).glob(pattern)
         texts[pattern] = read(path)
-    for unit in ("clogd.service", "clog-mount@.service", "clog-mount-settings@.service"):
+    for unit in ("clogd.service", "clog-mount@.service", "clog-mount-settings@.service", "clog-history.service",
+                 "clog-history.timer"):
         places = [Path(top + place, "lib/systemd/system", unit) for place in (prefix, "")]
         texts[unit] = read(next(filter(Path.exists, places)))
     return texts
@@ -50,7 +52,7 @@ def faults(top, prefix, shell):
     for name, text in texts.items():
         if not CITATION.search(text):
             yield f"{name} cites no page"
-        if (f"file:{prefix}" if name.endswith(".service") else "/usr") + "/share/doc/clog" not in text:
+        if (f"file:{prefix}" if name.endswith((".service", ".timer")) else "/usr") + "/share/doc/clog" not in text:
             yield f"{name} does not say where the manual is"
     texts["the alerts"] = read(manual / "deploy/prometheus/clog.rules.yml")
     for name, text in texts.items():

@@ -149,6 +149,15 @@ class Package(InFolder):
         self.assertEqual(run("systemd-analyze", "verify", "--man=no", "--root=" + self.root,
                              "clog-mount@mnt-clog.service"), "")
         self.assertFalse(os.path.lexists(self.path("/etc/systemd/system/multi-user.target.wants/clogd.service")))
+        self.assertEqual(run("systemd-analyze", "verify", "--man=no", "--root=" + self.root, "clog-history.service",
+                             "clog-history.timer"), "")
+        self.assertFalse(os.path.lexists(self.path("/etc/systemd/system/timers.target.wants/clog-history.timer")))
+
+    def test_only_a_removal_interrupts_the_saving_of_history(self):
+        scripts = run("dpkg", "--info", self.package, "postinst", "prerm", "postrm")
+        self.assertEqual(re.findall(r"(?:invoke|systemctl) (.*clog-history.*)", scripts),
+                         ["stop clog-history.timer clog-history.service"])
+        self.assertEqual(run("dpkg-deb", "--field", self.package, "Suggests"), "rclone, zstd\n")
 
     def test_an_upgrade_restarts_a_running_service_and_a_removal_stops_it(self):
         for name, action in {"postinst": "try-restart", "prerm": "stop"}.items():
