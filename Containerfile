@@ -14,11 +14,11 @@ COPY --from=build /package /package
 RUN groupadd --gid 7400 clog && \
     useradd --uid 7400 --gid 7400 --home-dir /var/lib/clog --no-create-home --shell /usr/sbin/nologin clog && \
     install -d -o clog -g clog -m 700 /var/lib/clog
-# The package depends on a sysusers program. ca-certificates is for a trace collector behind HTTPS.
-# The slim image would leave out the manual.
+# The package depends on a sysusers program. ca-certificates is for a trace collector or a bucket behind
+# HTTPS, and rclone for history in a bucket. The slim image would leave out the manual.
 RUN apt-get update && \
     apt-get install -y --no-install-recommends -o 'Dpkg::Options::=--path-include=/usr/share/doc/clog/*' \
-        ca-certificates systemd-standalone-sysusers /package/clog_*.deb && \
+        ca-certificates rclone systemd-standalone-sysusers /package/clog_*.deb && \
     rm -rf /var/lib/apt/lists/* /package
 USER 7400:7400
 ENTRYPOINT ["clogd"]

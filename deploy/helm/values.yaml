@@ -15,6 +15,15 @@ jwt:                  # accept JSON Web Tokens
   keysConfigMap: ""   # a ConfigMap with the issuer's public keys, as NAME.jwks or KID.pem
   issuer: ""
   audience: ""        # by default the cluster's name
+history:              # a CronJob that runs 'clog history save'; it needs logs, and either place or claim
+  logs: []            # logs, topics or patterns, such as [orders, "web-*"]
+  place: ""           # rclone:REMOTE:PATH
+  rcloneSecret: ""    # for place: a Secret whose key rclone.conf describes REMOTE
+  claim: ""           # an existing PersistentVolumeClaim to save into
+  schedule: "0 * * * *" # the alert ClogHistoryStopped expects a run at least every hour
+  resources:
+    requests: {cpu: 100m, memory: 512Mi}
+    limits: {memory: 1024Mi}
 plaintextFrom: []     # networks whose clients may connect without TLS, such as 10.244.0.0/16
 args: []              # more options for clogd, such as --tls-min=1.2
 nodeSelector: {}

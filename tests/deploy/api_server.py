@@ -18,7 +18,7 @@ import unittest
 
 import yaml
 
-from manifests import ROOT, run
+from manifests import INTO_BUCKET, INTO_CLAIM, ROOT, run
 from rehearsal import SPACE, enter, until
 
 sys.path.append(ROOT + "/tests/docs")
@@ -191,6 +191,12 @@ class Trial(unittest.TestCase):
                 recipe.kill()
         soon(lambda: names("pvc") == CLAIMS[:3], "the members have claims")
         self.assertFalse(old & {claim["metadata"]["uid"] for claim in get("pvc")["items"]})
+
+    def test_history_is_saved_under_restricted(self):
+        for name, values in (("claim", INTO_CLAIM), ("bucket", INTO_BUCKET + ",history.claim=")):
+            must(f"helm upgrade clog deploy/helm -n clog --reset-then-reuse-values --set '{values}'\n"
+                 f"kubectl -n clog create job {name} --from=cronjob/clog-history")
+            self.end_job(name, "Succeeded")
 
     def test_a_failed_check_leaves_the_volumes(self):
         script = documented("examples/restore.yaml").replace("--timeout=1h", "--timeout=10s")

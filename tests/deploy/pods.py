@@ -200,7 +200,7 @@ class Pod:
         group = self.spec["securityContext"]["fsGroup"]
         volume = next((volume for volume in self.spec["volumes"] if volume["name"] == name),
                       {"persistentVolumeClaim": {"claimName": f"{name}-{self.name}"}})  # of the set's templates
-        if "persistentVolumeClaim" in volume or "ephemeral" in volume:
+        if volume.keys() & {"persistentVolumeClaim", "ephemeral", "emptyDir"}:
             claim = volume.get("persistentVolumeClaim", {}).get("claimName", f"{self.name}-{name}")
             folder = f"{self.cluster.folder}/claims/{claim}"  # it outlives the pod
             os.makedirs(folder, exist_ok=True)

@@ -7,6 +7,7 @@ runs itself in mount, network and process namespaces of its own, which the kerne
 """
 
 import base64
+import glob
 import http.client
 import json
 import os
@@ -24,7 +25,7 @@ import unittest
 
 import manifests
 from manifests import run
-from pods import Cluster, until
+from pods import NODE, Cluster, until
 
 import jwt  # of tests/system, which pods puts on the path
 
@@ -85,8 +86,10 @@ class Rehearsal(unittest.TestCase):
 
     def setUp(self):
         with tempfile.TemporaryDirectory(prefix="clog-tools.") as tools:
-            manifests.unpack(tools, "kubectl")
-            objects = manifests.kustomize(tools, "jwt")
+            manifests.unpack(tools, "kubectl", "helm")
+            self.savers = [manifests.chart(tools, "--set", values)
+                           for values in (manifests.INTO_CLAIM, manifests.INTO_BUCKET)]
+            objects = self.savers[0] | manifests.kustomize(tools, "jwt")
         self.cluster = Cluster(SPACE, BUILD, objects)
         self.addCleanup(self.cluster.end)
         self.cluster.issue()
@@ -184,6 +187,8 @@ class Rehearsal(unittest.TestCase):
         self.use_the_sidecar()
         self.use_a_token()
         self.say("the example clients appended")
+        self.save_history()
+        self.say("history was saved")
 
     def run_example(self, name):
         """Runs the job of a file in examples/."""
@@ -236,6 +241,26 @@ class Rehearsal(unittest.TestCase):
         pod.execute("sh", "-c", f"printf 'p, cert:*, *, *\\np, jwt:{ACCOUNT}, log, produce\\n' | clog acl set -")
         self.run_example("token")
         until(lambda: self.records(pod)[-1] == "hello\n", 30, "the record is there")
+
+    def save_history(self):
+        """The chart's job saves one log into a claim and another through rclone, with the manual's rights."""
+        os.mkdir(SPACE + "/secrets/rclone")
+        with open(SPACE + "/secrets/rclone/rclone.conf", "w", encoding="ascii") as file:
+            file.write(f"[store]\ntype = webdav\nurl = http://{NODE}:8900\n")
+        os.makedirs(SPACE + "/store/bucket")
+        store = self.enterContext(subprocess.Popen(["rclone", "serve", "webdav", "--config=", f"--addr={NODE}:8900",
+                                                    f"--cache-dir={SPACE}/cache", SPACE + "/store"]))
+        self.addCleanup(store.kill)
+        until(lambda: run("ss", "-Hltn", "sport = 8900"), 30, "the store listens")
+        for found, log, folder in zip(self.savers, ("a", "b"), ("claims/old", "store/bucket")):
+            rules = f"p, cert:clog-0, *, *\np, history, {log}, admin\np, history, {log}, consume"
+            self.cluster.running(0).execute("sh", "-ec", f"echo '{rules}' | clog acl set -; clog log create {log}\n"
+                                                         f"echo old | clog append --log {log}")
+            spec = manifests.history_pod(found)["spec"]
+            spec["containers"][0]["command"].append("--now")  # a file of today's records is not finished
+            spec["containers"][0]["args"][-1] = log
+            self.cluster.run_job("history", spec)
+            self.assertEqual(run("zstd", "-dc", *glob.glob(f"{SPACE}/{folder}/{log}/*/*/*.zst")), "old\n")
 
     def assert_written(self):
         """Each member has what was acknowledged, where it was, and each record at most once."""

@@ -8,6 +8,17 @@
   {{- fail "jwt.issuer and jwt.audience need jwt.keysConfigMap" }}
 {{- end }}
 
+{{- $history := .Values.history | default dict }}
+{{- if and $history.place $history.claim }}
+  {{- fail "set either history.place or history.claim, not both" }}
+{{- else if ne (empty $history.place) (empty $history.rcloneSecret) }}
+  {{- fail "history.place and history.rcloneSecret need each other" }}
+{{- else if and $history.logs (not (or $history.place $history.claim)) }}
+  {{- fail "history.logs needs history.place or history.claim" }}
+{{- else if and (or $history.place $history.claim) (not $history.logs) }}
+  {{- fail "history.logs is empty: name the logs to save, or '*' for all" }}
+{{- end }}
+
 {{- /* A name left in the list would approve the next shrink, too. */}}
 {{- range $i := until $replicas }}
   {{- $member := printf "%s-%d" $.Release.Name $i }}
