@@ -175,9 +175,10 @@ static bool is_shown(size_t shown[SIZE_CLASSES], uint64_t amount)
 }
 
 /* The rankings that select readers for their own metrics. There are several, so large lags hide no failing queue. */
-enum ranking { BY_LAG, BY_UNSCHEDULED, BY_FAILING, BY_PAUSED, BY_DEAD, BY_SKIPPED, BY_EXCESS, RANKINGS };
+enum ranking { BY_LAG, BY_UNSCHEDULED, BY_FAILING, BY_PAUSED, BY_DEAD, BY_SKIPPED, BY_EXCESS, BY_HISTORY, RANKINGS };
 
-/* Computes the reader's amount in each ranking. An amount of 0 excludes it from a ranking, except from BY_LAG. */
+/* Computes the reader's amount in each ranking. An amount of 0 excludes it from a ranking, except from BY_LAG,
+ * which has all readers that BY_HISTORY does not have. */
 static void rank(struct service *service, const struct service_log *log, const struct service_reader *reader,
                  uint64_t amounts[RANKINGS])
 {
@@ -189,6 +190,13 @@ static void rank(struct service *service, const struct service_log *log, const s
 	amounts[BY_DEAD] = dead > 0 ? (uint64_t)dead : 0;
 	amounts[BY_SKIPPED] = reader->skipped;
 	amounts[BY_EXCESS] = reader->excess.urgent ? UINT64_MAX : reader->excess.size;
+	amounts[BY_HISTORY] = 0;
+	/* History's readers always lag, so they would crowd out the others. Their ages would be a better rank, but each
+	 * takes a read. A quiet log whose saving has stopped comes first once its retention waits. */
+	if (service_reader_is_history(reader)) {
+		amounts[BY_HISTORY] = reader->excess.size > 0 ? UINT64_MAX : amounts[BY_LAG] + 1;
+		amounts[BY_LAG] = amounts[BY_UNSCHEDULED] = 0;
+	}
 }
 
 /* Adds a reader's sample, unless the value is negative, which means unknown. */
@@ -221,18 +229,20 @@ static void add_reader(struct figures *figures, struct service *service, const s
 	uint64_t amounts[RANKINGS];
 	bool picked = false;
 	rank(service, log, reader, amounts);
+	const enum ranking own = amounts[BY_HISTORY] > 0 ? BY_HISTORY : BY_LAG;
 	for (enum ranking by = BY_LAG; by < RANKINGS; by++)
 		if (by != BY_SKIPPED && by != BY_EXCESS)
-			picked = ((by == BY_LAG || amounts[by] > 0) && is_shown(shown[by], amounts[by])) || picked;
+			picked = ((by == own || amounts[by] > 0) && is_shown(shown[by], amounts[by])) || picked;
 	const bool lost = reader->skipped > 0 && is_shown(shown[BY_SKIPPED], reader->skipped);
 	const bool keeps = reader->excess.size > 0 && is_shown(shown[BY_EXCESS], amounts[BY_EXCESS]);
 	char text[sizeof figures->all->text];
 	if (picked || lost || keeps)
 		snprintf(text, sizeof text, "%s %s", log->name, reader->name);
 	if (picked) {
+		const uint64_t lag = service_reader_lag(log, reader);
 		/* A trim lowers the lag and raises `skipped` equally, so it does not count as progress. */
-		const int64_t progress = (int64_t)(log->next_offset - amounts[BY_LAG] - reader->skipped);
-		add_labelled(figures, "reader_lag_records", (double)amounts[BY_LAG], "log reader", text);
+		const int64_t progress = (int64_t)(log->next_offset - lag - reader->skipped);
+		add_labelled(figures, "reader_lag_records", (double)lag, "log reader", text);
 		add_labelled(figures, "reader_progress_records", (double)progress, "log reader", text);
 		add_activity(figures, service, reader, text);
 	}

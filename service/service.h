@@ -193,11 +193,12 @@ struct service_figure {
 	char text[2 * SERVICE_LOG_NAME_SIZE]; /* and their values */
 };
 #define SERVICE_FIGURE_LOGS_MAX 100 /* logs with figures of their own: those that keep the most bytes */
-/* And readers: those that lag the most, with and without their scheduled jobs, lost the most, or keep the most. */
+/* And readers: those that lag the most, with and without their scheduled jobs, lost the most, keep the most, or save
+ * history. */
 #define SERVICE_FIGURE_READERS_MAX 100
 #define SERVICE_FIGURE_QUEUES_MAX 50 /* and so many each of those that fail, are paused, or have dead letters */
 #define SERVICE_FIGURES_MAX                                                                                            \
-	(28 + 3 * SERVICE_MEMBERS_MAX + 4 * SERVICE_FIGURE_LOGS_MAX + 25 * SERVICE_FIGURE_READERS_MAX +                \
+	(28 + 3 * SERVICE_MEMBERS_MAX + 4 * SERVICE_FIGURE_LOGS_MAX + 36 * SERVICE_FIGURE_READERS_MAX +                \
 	 11 * 3 * SERVICE_FIGURE_QUEUES_MAX)
 /* Gives the member's figures, which are too large for a stack; their count. */
 size_t service_figures(struct service *service, struct service_figure figures[SERVICE_FIGURES_MAX]);

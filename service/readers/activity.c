@@ -3,6 +3,8 @@
 #include "service/readers/letters.h"
 #include "service/readers/queue.h"
 
+#include <string.h>
+
 struct service_activity service_activity(struct service *service, const struct service_reader *reader)
 {
 	return service->ops->activity == NULL ? SERVICE_NO_ACTIVITY : service->ops->activity(service, reader, true);
@@ -27,8 +29,15 @@ int64_t service_dead_letters(struct service *service, const struct service_reade
 	return (int64_t)service_reader_lag(&log, &redrive);
 }
 
+bool service_reader_is_history(const struct service_reader *reader)
+{
+	return strcmp(reader->name, SERVICE_HISTORY_READER) == 0;
+}
+
 bool service_reader_is_queue(struct service *service, const struct service_reader *reader)
 {
+	if (service_reader_is_history(reader))
+		return false;
 	const struct service_activity activity = service_activity(service, reader);
 	return service_delivery_settings(&reader->delivery) != 0 ||
 	       (service_reader_needs_takes(service, reader->id) && !reader->of_group) || reader->waiting > 0 ||

@@ -27,7 +27,7 @@ static bool note_early(struct service *service, const struct service_log *log, c
                        struct service_note *note)
 {
 	const char *const wait = reader->held ? service_early_for_reader(log, reader) : NULL;
-	if (wait == NULL || service_activity_now(service, reader).workers == 0)
+	if (wait == NULL || service_reader_is_history(reader) || service_activity_now(service, reader).workers == 0)
 		return false;
 	note->urgent = reader->waiting > 0 || service_delivery_settings(&reader->delivery) != 0;
 	(void)snprintf(note->text, sizeof note->text, "a consumer holds the reader '%s' of '%s': " SERVICE_EARLY_FORMAT,

@@ -12,8 +12,9 @@
 static struct service_log logs[SERVICE_LOGS_MAX + 1] = {
 	{.name = SERVICE_DEFAULT_LOG_NAME, .next_offset = 1, .stream_end = 5}};
 static uint32_t log_count, reader_count, handled;
-static bool troubled; /* the readers 1001 to 1600 have no lag, and 200 each fail, are paused, or have dead letters */
+static bool troubled;  /* the readers 1001 to 1600 have no lag, and 200 each fail, are paused, or have dead letters */
 static bool scheduled; /* the only job of each of the readers 1 to 1000 is due later */
+static bool saved;     /* each log but the first has only the reader of history, and that of log 9000 has excess */
 static struct service_figure figures[SERVICE_FIGURES_MAX];
 static size_t figure_count;
 
@@ -40,7 +41,11 @@ static bool log_at(struct service *service, uint32_t slot, struct service_log *l
 /* The first log has the readers 1, 2 and so on. A trim has overtaken the last; the others lag by one record. */
 static const struct service_reader *reader_from(struct service *service, uint32_t log, const char *name, bool after)
 {
-	static struct service_reader reader;
+	static struct service_reader reader, history = {.name = SERVICE_HISTORY_READER};
+	if (saved && log > 1) {
+		history.excess.size = log == 9000;
+		return name[0] == '\0' ? &history : NULL;
+	}
 	reader.id = (uint32_t)strtoul(name, NULL, 10) + 1;
 	reader.offset = reader.id == reader_count ? 0 : 6;
 	reader.skipped = reader.id == reader_count ? 3 : reader.id % 2;
@@ -189,6 +194,26 @@ static void scheduled_jobs_crowd_out_no_reader_with_due_ones(void **state)
 	assert_int_equal(value_of("reader_lag_records", "l1 1099"), 1);
 }
 
+static void readers_of_history_and_others_do_not_crowd_each_other_out(void **state)
+{
+	size_t shown = 0;
+	create(9000);
+	for (uint32_t id = 2; id < 9000; id++)
+		logs[id].next_offset = id == 8000 ? 9000 : 1000;
+	reader_count = SERVICE_FIGURE_READERS_MAX;
+	scheduled = false;
+	handled = 0;
+	saved = true;
+	scrape();
+	for (size_t i = 0; i < figure_count; i++)
+		shown += strcmp(figures[i].name, "reader_age_seconds") == 0;
+	assert_int_equal(shown, 2 * SERVICE_FIGURE_READERS_MAX);
+	assert_int_equal(value_of("reader_lag_records", "l1 99"), 1);
+	assert_int_equal(value_of("reader_lag_records", "l8000 clog.history"), 8997);
+	assert_int_equal(value_of("reader_age_seconds", "l9000 clog.history"), 2);
+	assert_int_equal(value_of("readers_max_lag_records", ""), 4);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -198,6 +223,7 @@ int main(void)
 		cmocka_unit_test(readers_that_lost_records_have_figures_and_a_trim_is_no_progress),
 		cmocka_unit_test(small_queues_in_trouble_are_not_crowded_out),
 		cmocka_unit_test(scheduled_jobs_crowd_out_no_reader_with_due_ones),
+		cmocka_unit_test(readers_of_history_and_others_do_not_crowd_each_other_out),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -94,6 +94,12 @@ class Command(Mounts):
             take.read()
             self.assertEqual(self.notes(), [])
 
+    def test_status_does_not_name_the_reader_of_history(self):
+        self.sh("echo a >> $L/due/1h; mkdir $R/../clog.history")
+        with self.open("../clog.history/pending") as pending:
+            pending.read()
+            self.assertEqual(self.notes(), [])
+
     def test_status_names_a_reader_that_a_kafka_group_holds(self):
         self.sh("echo in_flight=4 > $R/delivery; echo a >> $L/due/1h")
         self.spawn(["kcat", "-q", "-b", KAFKA, "-G", "billing", "log"], stdout=subprocess.DEVNULL)
