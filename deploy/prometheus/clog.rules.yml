@@ -411,7 +411,7 @@ groups:
       # This rule reads the alerts of the one above, so keep their order.
       - alert: ClogReaderStuck
         expr: >-
-          min by (cluster, log, reader) (clog_reader_lag_records{reader!="clog.redrive"}) > 0
+          min by (cluster, log, reader) (clog_reader_lag_records{reader!~"clog.history|clog.redrive"}) > 0
           and max by (cluster, log, reader) (changes(clog_reader_progress_records[5m])) == 0
           unless max by (cluster, log, reader) (clog_reader_paused) == 1
           unless max by (cluster, log, reader) (max_over_time(clog_reader_age_seconds[5m])) == 0
@@ -434,3 +434,15 @@ groups:
           description: >-
             Workers get no jobs until you run `clog reader resume`. Retention continues, unless the reader has `keep`.
           manual: docs/operate/monitoring.md#readers
+
+      # The newest records wait until their day is over, and then for the next hourly run.
+      - alert: ClogHistoryStopped
+        expr: min by (cluster, log) (clog_reader_age_seconds{reader="clog.history"}) > 26 * 3600
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "The history of log {{ $labels.log }} is not being saved"
+          description: >-
+            The oldest unsaved record is {{ $value | humanizeDuration }} old, and the log grows until it is saved. `clog
+            history save` fails, no longer runs, or has not caught up yet. Read its messages.
+          manual: docs/operate/history.md#when-saving-stops

@@ -482,6 +482,37 @@ tests:
             value: 1
       - {expr: ALERTS, eval_time: 45m, exp_samples: []}
 
+  - name: the reader of history is never stuck, and has stopped when it is over 26 hours behind
+    interval: 1m
+    input_series:
+      - series: 'clog_reader_lag_records{cluster="c", instance="n1", log="saved", reader="clog.history"}'
+        values: 5+5x60
+      - series: 'clog_reader_progress_records{cluster="c", instance="n1", log="saved", reader="clog.history"}'
+        values: 7x60
+      - series: 'clog_reader_age_seconds{cluster="c", instance="n1", log="saved", reader="clog.history"}'
+        values: 86400+60x60
+      # n2 is cut off, and shows an old state.
+      - series: 'clog_reader_age_seconds{cluster="c", instance="n2", log="saved", reader="clog.history"}'
+        values: 200000+60x60
+      - series: 'clog_reader_lag_records{cluster="c", instance="n1", log="stopped", reader="clog.history"}'
+        values: 1x45 0x15
+      - series: 'clog_reader_progress_records{cluster="c", instance="n1", log="stopped", reader="clog.history"}'
+        values: 7x45 8x15
+      - series: 'clog_reader_age_seconds{cluster="c", instance="n1", log="stopped", reader="clog.history"}'
+        values: 93000+60x45 0x15
+      - series: 'clog_reader_age_seconds{cluster="c", instance="n1", log="saved", reader="weekly"}'
+        values: 200000+60x60
+    promql_expr_test:
+      - {expr: ALERTS, eval_time: 10m, exp_samples: []}
+      - expr: ALERTS
+        eval_time: 40m
+        exp_samples:
+          - labels: >-
+              ALERTS{alertname="ClogHistoryStopped", alertstate="firing", cluster="c", log="stopped",
+              severity="warning"}
+            value: 1
+      - {expr: ALERTS, eval_time: 50m, exp_samples: []}
+
   - name: jobs that are scheduled for later raise no alert, and hide none
     interval: 1m
     input_series:

@@ -1,12 +1,16 @@
 // A log's retention and its named readers.
 const READERS_MS = 2000;
+const HISTORY_OVERDUE_MS = 26 * 3600 * 1000;  // as in the alert ClogHistoryStopped
+
+const historyWarning = ({name, age_ms: ms}) => name === 'clog.history' && ms > HISTORY_OVERDUE_MS && 'overdue';
 
 const excessWords = ({bytes, offset, due}) =>
   `offset ${offset}${due ? `, due ${dayAndClock(new Date(due))},` : ''} holds ${size(bytes)} past the retention`;
 
 const readerTable = new Table({id: 'readers', thing: 'reader', length: 10, order: 2, columns: [
   {title: 'Name', key: reader => reader.name.toLowerCase(), text: reader => reader.name,
-    link: reader => readerAddress(logName, reader.name), warning: reader => workerWarning(logName, reader.name),
+    link: reader => readerAddress(logName, reader.name),
+    warning: reader => historyWarning(reader) || workerWarning(logName, reader.name),
     more: reader => [reader.paused && 'paused', reader.keep && 'keep', reader.excess && excessWords(reader.excess)]
       .filter(Boolean).join(', ')},
   {title: 'Offset', number: true, key: reader => reader.offset, text: reader => String(reader.offset),

@@ -52,6 +52,23 @@ class Queues(DashboardTest):
         self.http.ask("POST", mail + "/take?lease=600")
         self.has_problems({"paused": "1\u00a0paused"})
 
+    def test_the_reader_of_history_is_a_problem_only_when_it_is_overdue(self):
+        self.create("mail", 0)
+        self.http.ask("PUT", "/v1/logs/mail/readers/clog.history")
+        answer = self.http.post("/v1/logs/mail/lines", "job", "text/plain", Clog_Headers="clog.due=1h")
+        self.assertEqual(answer.status, 201)
+        self.open(self.member)
+        self.shows("#queues-count", "1 queue; 1 with jobs and no worker")
+        self.open(self.member, "/ui#log=mail")
+        self.assertNotIn("overdue", self.shows("#readers", "clog.history"))
+        self.browser.run("""const real = window.fetch;
+          window.fetch = async (url, options) => {
+            const answer = await real(url, options);
+            if (!url.endsWith('/readers')) return answer;
+            return new Response((await answer.text()).replace(/"age_ms":\\d+/g, '"age_ms":93600001'), answer);
+          }""")
+        self.assertEqual(self.shows("#readers", "overdue").count("overdue"), 1)
+
     def test_dead_letters_need_no_worker(self):
         self.http.create_log("failed")
         mail = self.create("mail", delivery="attempts=5 dead_letter=failed")
