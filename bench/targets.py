@@ -19,6 +19,7 @@ import compression
 import consumers
 import crowds
 import disk
+import history
 import ids
 import key_files
 import locks
@@ -47,6 +48,7 @@ GOALS = {
     "read-awk": "≥ 2",
     "merge-order": "≤ 100", "merge-10": "≥ 0.5", "merge-range": "≤ 2",
     "merge-1000": "≤ 256", "merge-1000-written": "≤ 256",
+    "history-save": "≥ 0.5", "history-read": "≥ 0.5", "history-size": "≤ 1.05", "history-beside": "≥ 0.4",
     "ext4-mount-1": "≥ 2.5", "ext4-mount-64": "≥ 4",
     "mount-1": "≥ 1.3", "mount-64": "≥ 3",
     "grpc-1": "≥ 1.15", "grpc-64": "≥ 3.5", "http-64": "≥ 2",
@@ -386,6 +388,7 @@ def rows() -> Iterator[Row]:
     yield from loggers.rows()
     yield from spools.rows()
     yield from searches.rows()
+    yield from history.rows()
     yield from locks.rows()
     yield from key_files.rows()
     yield from queues.rows()

@@ -9,7 +9,7 @@ _clog_words() {
     /) words='append read tail key mount bench log trim retain reader queue topic group status report member transfer compression ids cluster token acl cert backup restore history verify recover help version --server --tls --token-file --log --quiet --version' ;;
     help/) words='append read tail key mount bench log trim retain reader queue topic group status report member transfer compression ids cluster token acl cert backup restore history verify recover help version options' ;;
     append/*) words='--lines --split --end-lines --wait --null --key --header --time --due --id --at --json --server --tls --token-file --quiet' ;;
-    read/*) words='--since --until --kept --history --life -n --written -f --follow --where --label --offsets --json --text --merge --reader --exec --jobs --attempts --dead-letter --server --tls --token-file --quiet' ;;
+    read/*) words='--merge --since --until --kept --history --life -n --written -f --follow --where --label --offsets --json --text --reader --exec --jobs --attempts --dead-letter --server --tls --token-file --quiet' ;;
     tail/*) words='-n --records --from -f --follow --where --label --offsets --json --text --merge --server --tls --token-file --quiet' ;;
     key/) words='get list locks put remove rename unlock lock --server --tls --token-file' ;;
     key/lock) words='-s --shared --once -n --nonblock -w --timeout -E --conflict-exit-code --wait-all --server --tls --token-file' ;;

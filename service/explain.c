@@ -227,7 +227,7 @@ static int explain_obstacle(struct service *service, const struct service_comman
 	const char *remedy = reader.waiting > 0 ? "wake its waiting jobs and let it catch up" : "let it catch up";
 	if (strcmp(reader.name, SERVICE_REDRIVE_READER) == 0)
 		remedy = "redrive the dead letters";
-	if (strcmp(reader.name, SERVICE_HISTORY_READER) == 0)
+	if (service_reader_is_history(&reader))
 		remedy = "copy them to the history with 'clog history save --now'";
 	return clog_error_as(cause, REFUSAL_OLD_VALUES_READABLE,
 	                     "replaced or removed values are still readable, because the reader '%s' is at offset "

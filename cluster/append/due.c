@@ -23,7 +23,7 @@ static bool is_kept(const struct readers *readers, uint32_t log)
 	bool any_keeps = false;
 	const struct readers_row *row;
 	for (uint32_t i = readers_first(readers, log); (row = readers_of_log(readers, i, log)) != NULL; i++) {
-		if (row->reader.of_group || strcmp(row->reader.name, SERVICE_HISTORY_READER) == 0)
+		if (row->reader.of_group || service_reader_is_history(&row->reader))
 			continue;
 		if (is_queue(row) && row->reader.keep)
 			return true;

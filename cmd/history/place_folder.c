@@ -47,6 +47,15 @@ int place_folder_check(const char *folder, bool writes, struct clog_error *err)
 	return !writes || eaccess(folder, W_OK) == 0 ? 0 : clog_error_path(err, -errno, "cannot save to %s", folder);
 }
 
+/* Explains why a path cannot be opened. If the place itself is gone, that says nothing about its files. */
+static int fail_to_open(const struct place *place, const char *path, struct clog_error *err)
+{
+	const int rc = -errno;
+	if (rc == -ENOENT && place_folder_check(place->name, false, err) != 0)
+		return clog_error_name(err, -ENODEV, REFUSAL_NONE);
+	return clog_error_path(err, rc, "cannot open %s", path);
+}
+
 /* ---- Storing ---- */
 
 /* Creates the folders between the place and the file. */
@@ -154,7 +163,7 @@ static int get(const struct place *place, const char *path, size_t size_max, boo
 	(void)snprintf(file, sizeof file, "%s%s", place->name, path);
 	const int fd = open(file, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
 	if (fd < 0)
-		return clog_error_path(err, -errno, "cannot open %s", file);
+		return fail_to_open(place, file, err);
 	int rc = !proves ? 0 : fsync(fd) != 0 ? -errno : sync_folders(place, file);
 	if (rc != 0) {
 		close(fd);
@@ -176,8 +185,10 @@ static int list(const struct place *place, const char *path, place_entry_cb cb, 
 	char name[PATH_MAX];
 	(void)snprintf(name, sizeof name, "%s%s", place->name, path);
 	DIR *const folder = opendir(name);
-	int rc = folder == NULL ? -errno : 0;
-	while (folder != NULL && rc == 0) {
+	if (folder == NULL)
+		return fail_to_open(place, name, err);
+	int rc = 0;
+	while (rc == 0) {
 		struct stat about;
 		errno = 0;
 		const struct dirent *const entry = readdir(folder);
@@ -193,8 +204,7 @@ static int list(const struct place *place, const char *path, place_entry_cb cb, 
 			rc = cb(arg,
 			        &(struct place_entry){entry->d_name, (uint64_t)about.st_size, S_ISDIR(about.st_mode)});
 	}
-	if (folder != NULL)
-		closedir(folder);
+	closedir(folder);
 	return rc == 0 ? 0 : clog_error_path(err, rc, "cannot list %s", name);
 }
 

@@ -3,8 +3,6 @@
 #include "service/readers/letters.h"
 #include "service/readers/queue.h"
 
-#include <string.h>
-
 struct service_activity service_activity(struct service *service, const struct service_reader *reader)
 {
 	return service->ops->activity == NULL ? SERVICE_NO_ACTIVITY : service->ops->activity(service, reader, true);
@@ -27,11 +25,6 @@ int64_t service_dead_letters(struct service *service, const struct service_reade
 		return (int64_t)(log.next_offset - log.first_offset);
 	log.kept_count = 0; /* a redrive begins at the first offset */
 	return (int64_t)service_reader_lag(&log, &redrive);
-}
-
-bool service_reader_is_history(const struct service_reader *reader)
-{
-	return strcmp(reader->name, SERVICE_HISTORY_READER) == 0;
 }
 
 bool service_reader_is_queue(struct service *service, const struct service_reader *reader)

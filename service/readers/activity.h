@@ -44,8 +44,6 @@ struct service_activity service_activity(struct service *service, const struct s
 struct service_activity service_activity_now(struct service *service, const struct service_reader *reader);
 /* At a member: the records in the reader's dead-letter log that were not redriven yet, or SERVICE_NOT_KNOWN. */
 int64_t service_dead_letters(struct service *service, const struct service_reader *reader);
-/* Whether `clog history save` uses the reader. It always lags, ignores due times, and has no holder between runs. */
-bool service_reader_is_history(const struct service_reader *reader);
 /* Whether the reader is a work queue: it has delivery settings, due times apply to it, or workers have begun jobs. */
 bool service_reader_is_queue(struct service *service, const struct service_reader *reader);
 

@@ -52,7 +52,7 @@ const char *service_excess_advice(const struct service_reader *reader)
 		return "send the dead letters back with 'clog reader redrive'";
 	if (reader->paused)
 		return "let it continue with 'clog reader resume'";
-	if (strcmp(reader->name, SERVICE_HISTORY_READER) == 0)
+	if (service_reader_is_history(reader))
 		return "run 'clog history save --now', and check that it runs regularly";
 	if (reader->failing > 0)
 		return "if 'clog reader failing' lists that job, fix its cause; otherwise see " MANUAL;

@@ -19,7 +19,7 @@
 #define SERVICE_READERS_MAX 10000u  /* the most readers, in all logs together */
 #define SERVICE_READER_SLOTS 16384u /* the ids of the readers that exist at one time differ modulo this */
 #define SERVICE_HOLDS_MAX 16384u    /* the limit of a member's pool of consumers that hold or await a reader */
-/* The reader with which `clog history save` holds retention back. It passes jobs that are not due yet. */
+/* The reader with which `clog history save` holds retention back. */
 #define SERVICE_HISTORY_READER "clog.history"
 
 /* What a reader's `keep` holds back from retention (excess.h), as last measured. All 0 from an older member. */
@@ -51,6 +51,12 @@ struct service_reader {
 	 * Valid until the loop runs again. A client has it only after SERVICE_FIND_READERS with marks. */
 	const char *metadata;
 };
+
+/* Whether `clog history save` uses the reader. It always lags, ignores due times, and has no holder between runs. */
+static inline bool service_reader_is_history(const struct service_reader *reader)
+{
+	return strcmp(reader->name, SERVICE_HISTORY_READER) == 0;
+}
 
 /* of_group is stored and sent along with the flags, but no command sets it. */
 #define SERVICE_OF_GROUP_BIT 15

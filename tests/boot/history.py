@@ -1,6 +1,7 @@
 """clog-history.service and its timer, with the packaged configuration. See boot.py."""
 
 from machine import SERVER, Container
+from pages import blocks
 
 # --now, because a file of today's records is not finished.
 CONFIGURE = """
@@ -12,6 +13,15 @@ saved() { find /srv/clog-history -path "*/$1/*.zst" | sort | xargs -rd '\\n' zst
 
 
 class History(Container):
+    def test_the_manuals_steps_make_retention_wait_and_start_the_timer(self):
+        (_, steps), = blocks("docs/operate/history.md", "Save every hour")
+        self.boot(f"""
+            cp /usr/share/doc/clog/examples/clogd.yaml /etc/clog/
+            systemctl start clogd
+            {steps}
+            same "$(cat /mnt/clog/log/readers/clog.history/keep) $(systemctl is-active clog-history.timer)" '1 active'
+            """)
+
     def test_a_member_saves_into_a_folder_when_the_timer_has_missed_a_run(self):
         self.boot(CONFIGURE + """
             cp /usr/share/doc/clog/examples/clogd.yaml /etc/clog/

@@ -37,6 +37,10 @@ foreach place : ['commands/histogram', 'consume/reason', 'search/sorter', 'tool/
   test(name, executable(name + '_test', place + '_test.c', include_directories: root,
     dependencies: [clog_commands_dep, client_dep, dependency('cmocka')]), suite: 'cmd')
 endforeach
+foreach name : ['history_file', 'life']
+  test(name, executable(name + '_test', 'history' / name + '_test.c', '../log/fixture/folder.c', include_directories: root,
+    dependencies: [clog_commands_dep, dependency('cmocka')]), suite: 'cmd')
+endforeach
 foreach place : ['commands/append', 'commands/reading', 'commands/settings', 'commands/bench']
   name = paths.name(place)
   test('clog_' + name, executable('clog_' + name + '_test', paths.parent(place) / 'clog_' + name + '_test.c', 'fake_client.c', 'running.c',

@@ -167,7 +167,7 @@ class Seam(HistoryTest):
         self.say("read typo 0..", status=1, warns="no such log 'typo'.*")
         self.shell("mv old gone")
         self.assertEqual(self.say("read orders 45.."), lines(45, 55))
-        self.say("read orders 0..", status=1, warns=".*old.*")
+        self.say("read orders 0..", status=1, warns="cannot read record 0 .*old/: no such folder.*")
 
     def test_it_works_when_the_cluster_or_the_log_is_gone(self):
         self.shell("mkdir mnt/web; echo w >> mnt/web/lines")

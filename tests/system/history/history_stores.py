@@ -5,7 +5,6 @@ import os
 import random
 import signal
 import subprocess
-import threading
 
 import search_path  # noqa: F401
 import member
@@ -253,11 +252,11 @@ class Faults(WithStore, WithHistory, ClusterTest):
         self.say("retain orders --bytes 1000")
         self.writer = self.begin("append", "--lines", "--wait", "--log", "orders", stdin=subprocess.PIPE,
                                  stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
-        followed = bytearray()
-        follow = self.begin("read", "orders", "0..", "-f", "--history", self.place, **PIPES)
-        threading.Thread(target=lambda: [followed.extend(line) for line in follow.stdout], daemon=True).start()
+        followed, complaints = self.member.folder + "/followed", self.member.folder + "/complaints"
+        with open(followed, "wb") as output, open(complaints, "wb") as said:
+            follow = self.begin("read", "orders", "0..", "-f", "--history", self.place, stdout=output, stderr=said)
         self.write()
-        until(lambda: followed)
+        until(lambda: os.path.getsize(followed))
         follow.send_signal(signal.SIGSTOP)
         savers, kills = [], 0
         while kills < self.kills:
@@ -289,8 +288,8 @@ class Faults(WithStore, WithHistory, ClusterTest):
             self.store.download(self.old)
         self.assert_same(self.shell("zstd -dc old/orders/*/*/*.zst"), expected, "zstd -dc")
         self.assertEqual(glob.glob(self.old + "/*/*/*/.unfinished*"), [])
-        until(lambda: len(followed) >= len(expected) or follow.poll() is not None, 120, "the follower has all")
-        self.assert_same(bytes(followed), expected, "clog read --follow")
+        until(lambda: os.path.getsize(followed) >= len(expected) or follow.poll() is not None, 120, "it has followed")
+        self.assert_same(read(followed), expected, f"clog read --follow, which said {read(complaints)}")
         self.assertNotRegex(read(self.member.folder + "/savers").decode(), "lacks|other records|past the log's end")
 
 
