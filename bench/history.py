@@ -66,7 +66,7 @@ def rows() -> Iterator[Row]:
     """All share one cluster."""
     files = "{}/old/log/*/*/*.zst".format
     row = functools.partial(Row, setup=start, has_records=False)
-    yield row("history-save", "`clog history save` to a folder; `clog read | zstd -1`", "MB/s",
+    yield row("history-save", "`clog history save` to a folder; `clog read` piped to `zstd -1`", "MB/s",
               measure=lambda site: site.speed(saving(site)), baseline=piped)
     yield row("history-read", "`clog read --history` of that folder; `zstd -dc` of its files", "MB/s",
               measure=lambda site: site.speed(reading(site) + " > /dev/null"),
@@ -125,7 +125,8 @@ def measure_s3(table: Any, site: Site, size_gb: float) -> None:
         shell(f"{clog(site)} trim --all")
     first_s = sorted(timed(f"{clog(site)} read {end * part // 6} --history {store.place} > /dev/null")
                      for part in range(1, 6))[2]
-    table.row("read one record", f"{counter.take().total() / 5:.0f} in all", "", against(1000 * first_s, 1000) + " ms", "")
+    table.row("read one record", f"{counter.take().total() / 5:.0f} in all", "",
+              against(1000 * first_s, 1000) + " ms", "")
     shell(f"cmp <({commands['read']}) <({copies})", 3600)
 
 

@@ -18,7 +18,8 @@
 #define STREAM_SIZE_MAX (HISTORY_FILE_SPAN + SERVICE_RECORD_SIZE_MAX)
 #define TABLE_SIZE_MAX (HISTORY_FILE_SPAN + ROW_SIZE_MAX + SERVICE_ATTRIBUTES_SIZE_MAX)
 
-/* The low bits of a row's first number. The others are the record's size. */
+/* The low bits of a row's first number. The others are 1 + the record's size, or 0 if the record is one whole line: the
+ * sizes of lines would add 7 % to their file. */
 enum { ROW_STAMPED = 1, ROW_ATTRIBUTED = 2, ROW_FLAG_BITS = 2 };
 
 /* The beginning of the skippable frame, little-endian. The table and the checksum of the whole file follow it. */
@@ -92,15 +93,23 @@ bool history_writer_takes(const struct history_writer *writer, uint64_t time_ns)
 	                                   time_ns / HISTORY_FILE_DAY_NS == writer->head.time_ns / HISTORY_FILE_DAY_NS);
 }
 
-static int add_row(struct history_writer *writer, const struct service_record *record)
+/* The size of the line that the bytes begin with, or 0 if they have no newline. */
+static size_t line_size(const char *data, size_t size)
+{
+	const char *const newline = size > 0 ? memchr(data, '\n', size) : NULL;
+	return newline != NULL ? (size_t)(newline + 1 - data) : 0;
+}
+
+static int add_row(struct history_writer *writer, const struct service_record *record, const void *data)
 {
 	const struct service_bytes attributes = record->attributes;
+	const uint32_t size = record->size + record->newline;
+	const uint32_t code = size > 0 && line_size(data, size) == size ? 0 : 1 + size;
 	const bool is_stamped = record->time_ns != writer->time_ns || record->entry != writer->entry;
 	if (buffer_reserve(&writer->table, ROW_SIZE_MAX + attributes.size) != 0)
 		return -ENOMEM;
 	unsigned char *at = framing_put_varint(buffer_end(&writer->table),
-	                                       (record->size + record->newline) << ROW_FLAG_BITS |
-	                                               (is_stamped ? ROW_STAMPED : 0) |
+	                                       code << ROW_FLAG_BITS | (is_stamped ? ROW_STAMPED : 0) |
 	                                               (attributes.size > 0 ? ROW_ATTRIBUTED : 0));
 	if (is_stamped)
 		at = framing_put_varint(framing_put_varint(at, record->time_ns - writer->time_ns),
@@ -118,7 +127,7 @@ int history_writer_add(struct history_writer *writer, const struct service_recor
 	const uint32_t size = record->size + record->newline;
 	if (writer->head.count == 0)
 		writer->head.time_ns = writer->time_ns = record->time_ns;
-	if (add_row(writer, record) != 0 || buffer_add(&writer->stage, data, size) != 0)
+	if (add_row(writer, record, data) != 0 || buffer_add(&writer->stage, data, size) != 0)
 		return -ENOMEM;
 	writer->head.count++;
 	writer->head.stream_size += size;
@@ -276,8 +285,9 @@ static bool take_row(struct history_records *records)
 	     !(framing_take_varint(&at, end, &time_ns) && framing_take_varint(&at, end, &entries))) ||
 	    ((first & ROW_ATTRIBUTED) && !framing_take_varint(&at, end, &attributes_size)))
 		return false;
-	const uint64_t size = first >> ROW_FLAG_BITS;
-	if (size > SERVICE_RECORD_SIZE_MAX || size > (size_t)((const char *)buffer_end(&records->stream) - data) ||
+	const size_t rest = (size_t)((const char *)buffer_end(&records->stream) - data);
+	const uint64_t code = first >> ROW_FLAG_BITS, size = code > 0 ? code - 1 : line_size(data, rest);
+	if (size > SERVICE_RECORD_SIZE_MAX || size > rest || size + code == 0 ||
 	    attributes_size > SERVICE_ATTRIBUTES_SIZE_MAX || attributes_size > (size_t)(end - at))
 		return false;
 	*record = (struct service_record){.offset = record->offset + 1,

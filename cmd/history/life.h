@@ -58,7 +58,7 @@ const char *life_name(struct life_id id, char text[static LIFE_NAME_SIZE]);
 
 /* Prepares for a life of a log with a valid name. It need not have a folder yet. Does no I/O. */
 void life_init(struct life *life, const struct place *place, const char *log, struct life_id id);
-/* The same for a place that is itself a life's folder. LIFE_NONE if it is not; the life needs life_finish only after 0. */
+/* The same for a place that is itself a life's folder. LIFE_NONE if it is not. Call life_finish only after 0. */
 int life_init_folder(struct life *life, const struct place *place, struct clog_error *err);
 /* Forgets the listings, so that later calls see new files. */
 void life_forget(struct life *life);

@@ -40,7 +40,7 @@ struct place {
 enum place_use {
 	PLACE_READING,
 	PLACE_FALLBACK, /* it is read, but maybe never */
-	PLACE_WRITING, /* a folder must not be on FUSE, since a caching mount confirms writes that it has not uploaded */
+	PLACE_WRITING,  /* nor may it be on FUSE, which can confirm writes that it has not uploaded */
 };
 
 /* Checks the text, and a folder. -EINVAL is a mistake in the text. Call place_close only after 0. */

@@ -71,7 +71,7 @@ static int create_folders(const struct place *place, char *file, struct clog_err
 	return rc;
 }
 
-/* Removes the files whose paths begin so. If another run is still writing one, its rename fails, and nothing is lost. */
+/* Removes the files whose paths begin so. If another run still writes one, only its rename fails. */
 static void remove_leftovers(char *prefix)
 {
 	char *const slash = strrchr(prefix, '/');

@@ -24,6 +24,7 @@
 #define PIPE_SIZE (1 << 20)
 #define LISTING_SIZE_MAX (16U << 20)
 #define COMPLAINT_SIZE 4096U /* bytes at the end of rclone's stderr in which its error is sought */
+#define QUOTED_SIZE 160      /* bytes at the end of that error, where its cause is, that a sentence quotes */
 #define WORDS_MAX 16U
 
 enum { STATUS_NO_FOLDER = 3, STATUS_NO_FILE = 4, STATUS_NOT_RUN = 127 };
@@ -118,7 +119,7 @@ static const char *read_complaint(int fd, char text[COMPLAINT_SIZE])
 		(void)sscanf(line, "%*4[0-9]/%*2[0-9]/%*2[0-9] %*8[0-9:] %n", &stamp);
 		last = stamp > 0 ? line + stamp : last;
 	}
-	return last;
+	return tail - last > QUOTED_SIZE ? memcpy(tail - QUOTED_SIZE, "...", 3) : last;
 }
 
 static int explain(const struct call *call, int rc, int errors, struct clog_error *err)

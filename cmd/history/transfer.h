@@ -1,5 +1,5 @@
-/* transfer: stores or fetches files on threads of their own, so that a store's latency overlaps with other work. A queue
- * gives their results in the order in which they began. */
+/* transfer: stores or fetches files on threads of their own, so that a store's latency overlaps with other work. A
+ * queue gives their results in the order in which they began. */
 #ifndef CLOG_CMD_HISTORY_TRANSFER_H
 #define CLOG_CMD_HISTORY_TRANSFER_H
 
@@ -15,7 +15,7 @@ enum transfer_kind {
 	TRANSFER_FETCH, /* gets the file's bytes, unchecked */
 	TRANSFER_CHECK, /* gets and checks them, and then drops them */
 	TRANSFER_PROVE, /* the same, but also makes sure that the place has them durably */
-	/* Stores `bytes`, and proves that the file has the records of `head`. -ENOTUNIQ: it is intact, but has others. */
+	/* Stores `bytes`, and proves that the file has the records of `head`. -ENOTUNIQ: it has others. */
 	TRANSFER_STORE,
 	TRANSFER_REPLACE, /* the same, but stores nothing unless the place's file is damaged */
 };

@@ -47,7 +47,7 @@ static void seal_and_try(struct buffer *file)
 /* The first byte is the count, the second the stream's size, and the others are the table. */
 static void try_table(const uint8_t *data, size_t size)
 {
-	static const char stream[STREAM_SIZE];
+	static const char stream[STREAM_SIZE] = "one\ntwo\n\nlast";
 	const size_t room = ZSTD_compressBound(size) + 2 * STREAM_SIZE;
 	char *const bytes = calloc(1, room);
 	assert(bytes != NULL);

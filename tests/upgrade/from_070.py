@@ -249,6 +249,18 @@ class Mixed(under_load.Serving):
                                  [(earlier, True) for earlier in range(turn + 1)])
         self.assertEqual(self.next(), 3)
 
+    def test_history_is_saved_from_either_version_with_a_warning_while_an_older_member_remains(self):
+        save = [program(NEW), "--server", self.servers(8400, self.members), "history", "save", "old", "log", "--now"]
+        self.shell("mkdir old")
+        for turn, older in enumerate((*self.members, None)):
+            self.shell(f"echo {turn} >> mnt/log/lines")
+            self.run_program(save, quiet=older is None)
+            if older:
+                self.assertRegex(self.complaint, r"\Aclog: warning: the member 'n.' runs 0.7.0; .* due beyond .*\n\Z")
+                self.hand_over(older, NEW)
+        self.shell("echo 3 > mnt/log/first")
+        self.assertEqual(self.run_program([*save[:3], "read", "0..", "--history", "old"]), b"0\n1\n2\n")
+
     def test_buffered_lines_arrive_once_while_the_versions_take_turns_to_lead(self):
         self.hand_over(self.members[1], NEW)
         files = {one.name: self.enterContext(open(one.path("log/buffered"), "ab", buffering=0)) for one in self.members}

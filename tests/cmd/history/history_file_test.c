@@ -170,7 +170,7 @@ static void a_file_ends_at_a_multiple_of_the_span_and_with_the_day(void **state)
 int main(void)
 {
 	for (size_t i = 0; i < 100; i++)
-		values[i] = (char)(i * i);
+		values[i] = i % 23 == 7 ? '\n' : (char)(i * i); /* so record 1, with its 7 bytes, is a line */
 	const struct CMUnitTest tests[] = {cmocka_unit_test(records_come_back_as_they_were_written),
 	                                   cmocka_unit_test(every_flipped_bit_and_every_cut_is_damage),
 	                                   cmocka_unit_test(a_head_that_contradicts_the_records_is_damage),

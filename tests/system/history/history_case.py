@@ -34,7 +34,7 @@ def encode(cluster, log, offset, records, version=1):
     """A file with these pairs of a time and a value."""
     stream, table, before = b"".join(value for _, value in records), b"", records[0][0]
     for time_ns, value in records:
-        table += varint(4 * len(value) + 1) + varint((time_ns - before) % 2**64) + varint(1)
+        table += varint(4 * (len(value) + 1) + 1) + varint((time_ns - before) % 2**64) + varint(1)
         before = time_ns
     packed = zstandard.compress(table)
     head = HEAD.pack(0x184D2A5C, HEAD.size + len(packed) - 4, b"CLOGHIST", version, log, cluster, offset, 0,
@@ -55,13 +55,15 @@ def decode(data):
     plain = zstandard.ZstdDecompressor().decompressobj().decompress(rest[HEAD.size:-4])
     assert (magic, size, name, version) == (0x184D2A5C, len(rest) - 8, b"CLOGHIST", 1)
     assert sums == [len(stream), crc32c.crc32c(stream), len(plain), crc32c.crc32c(plain)]
-    assert data[-4:] == struct.pack("<I", crc32c.crc32c(data[:-4])) and zstandard.get_frame_parameters(data).has_checksum
+    assert data[-4:] == struct.pack("<I", crc32c.crc32c(data[:-4]))
+    assert zstandard.get_frame_parameters(data).has_checksum
     table, values, records = io.BytesIO(plain), io.BytesIO(stream), []
     for _ in range(count):
         row = number()
         if row & 1:
             time_ns, _ = (time_ns + number()) % 2**64, number()
-        records.append((time_ns, values.read(row >> 2), table.read(number()) if row & 2 else b""))
+        records.append((time_ns, values.read((row >> 2) - 1) if row > 3 else values.readline(),
+                        table.read(number()) if row & 2 else b""))
     assert table.read() == values.read() == b""
     return (cluster, log), offset, position, records
 

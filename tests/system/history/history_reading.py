@@ -16,7 +16,8 @@ from history_case import DAY_NS, SECOND_NS, HistoryTest, lines
 from member import read, sanitized
 from searching import PIPES, record
 
-PAGE = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../docs/operate/history.md")
+ROOT = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../..")
+PAGE = ROOT + "/docs/operate/history.md"
 MARCH_NS = calendar.timegm((2026, 3, 1, 0, 0, 0)) * SECOND_NS
 ALONE = "only the history is read, so the newest records may be missing: "
 
@@ -38,9 +39,10 @@ class Forms(HistoryTest):
         between = f"--since {times[3]} --until {times[6]}"
         commands = [f"read {what} {form}" for what in ("orders 0..", "--merge * 0..")
                     for form in ("", "--json", "--json --text", "--offsets", "--label", "--where clog.host=a", "-n 7")]
-        commands += ["read orders 5", "read orders 7..31", f"read orders {between}", f"read orders@1 --until {times[2]}",
-                     f"read --merge orders,web {between} --json", f"read web --since {times[8]}", "read web -n 9",
-                     f"read orders 3.. --until {times[4]}", f"read --merge orders,web --since {now_ns} --written --label",
+        commands += ["read orders 5", "read orders 7..31", f"read orders {between}", "read web -n 9",
+                     f"read orders@1 --until {times[2]}", f"read --merge orders,web {between} --json",
+                     f"read web --since {times[8]}", f"read orders 3.. --until {times[4]}",
+                     f"read --merge orders,web --since {now_ns} --written --label",
                      "read orders 4..40 --written --offsets", f"read --merge * --since {times[10]}"]
         expected = [(self.clog(*command.split(), quiet=False), self.complaint) for command in commands]
         for log in "orders", "orders@1", "web":
@@ -102,7 +104,8 @@ class Seam(HistoryTest):
                     file.write(data)
             for words in "orders 0..", "orders 0.. -f", "--merge * 0..":
                 self.assertEqual(self.say(f"read {words} --history old", status=1,
-                                          warns=f"cannot read records 20 to 29 of the log 'orders': {cause}"), lines(0, 20))
+                                          warns=f"cannot read records 20 to 29 of the log 'orders': {cause}"),
+                                 lines(0, 20))
             self.assertEqual(self.say("read orders 30.. --history old"), lines(30, 55))
             open(path, "ab").close()
         os.truncate(path, 35 << 20)
@@ -110,7 +113,7 @@ class Seam(HistoryTest):
 
     def test_the_cluster_makes_up_for_a_file_only_as_far_as_it_has_its_records(self):
         self.flip(self.files()[4])
-        self.assertEqual(self.say("read orders 46.. --history old", warns=".*damaged; reading from the cluster instead"),
+        self.assertEqual(self.say("read orders 46.. --history old", warns=".*damaged; reading from the cluster .*"),
                          lines(46, 55))
         self.say("read orders 39.. --history old", status=1, warns="cannot read records 40 to 44 .* is damaged")
         os.remove(self.files()[4])
@@ -119,7 +122,7 @@ class Seam(HistoryTest):
 
     def test_an_offset_below_the_history_is_an_error_and_a_time_a_warning(self):
         os.remove(self.files()[0])
-        self.assertEqual(self.say("read orders 0.. --history old", status=1, warns="cannot read records 0 to 9 .*"), b"")
+        self.assertEqual(self.say("read orders 0.. --history old", status=1, warns=".* records 0 to 9 .*"), b"")
         cut = "the range may be incomplete: old/ has no records of 'orders' before offset 10"
         self.assertEqual(self.say("read orders --since 1h --history old", warns=cut), lines(10, 55))
         self.assertEqual(self.say("read orders --until 1h --history old", warns=cut), b"")
@@ -174,7 +177,7 @@ class Seam(HistoryTest):
         self.save("web --now")
         self.say("log remove web --force")
         self.assertEqual(self.say("read web 0.. --history old", warns=ALONE + "no such log 'web'"), b"w\n")
-        self.assertEqual(self.say("read --merge orders,web 0.. --history old", warns="the cluster shows no log 'web', .*"),
+        self.assertEqual(self.say("read --merge orders,web 0.. --history old", warns=".* shows no log 'web', .*"),
                          lines(0, 55) + b"w\n")
         self.assertEqual(self.member.stop(), 0)
         runs = {words: self.begin("read", *words.split(), "--history", "old", **PIPES)
@@ -200,7 +203,7 @@ class Seam(HistoryTest):
         others = f"; --life reads another life of this log: {old}"
         self.say("read orders 0.. --history old", status=1, warns="cannot read records 0 to 44 .*" + others)
         self.say("trim orders 65")
-        self.assertEqual(self.say("read orders --since 1h --history old", warns="the range may be incomplete.*" + others),
+        self.assertEqual(self.say("read orders --since 1h --history old", warns=".* may be incomplete.*" + others),
                          lines(45, 55) + lines(100, 110))
         for words in (f"orders 0.. --history old --life {old}", f"0.. --history old/orders/{old}",
                       f"--merge * 0.. --history old --life {old.split('-')[0]}"):
@@ -231,7 +234,7 @@ class Years(HistoryTest):
         for _ in range(60):
             since, until_ = sorted(dice.choice(records)[0] + dice.choice((-1, 0, 1, SECOND_NS)) for _ in range(2))
             self.assertEqual(self.read(f"orders --since {since} --until {until_}"),
-                             b"".join(value for time_ns, value in records if since <= time_ns <= until_), (since, until_))
+                             b"".join(value for time_ns, value in records if since <= time_ns <= until_), since)
 
     def test_a_gap_matters_only_to_a_range_that_it_may_touch(self):
         for day in 0, 1, 3:
@@ -242,6 +245,18 @@ class Years(HistoryTest):
         for words, output in ("--since 2026-03-03", b""), ("--since 2026-03-02 --until 2026-03-04", b"1\n1\n"):
             self.assertEqual(self.read("orders " + words, status=1, warns="cannot read records 4 to 5 .* whose next "
                                                                           "file begins at 2026-03-04T060000Z"), output)
+
+    def test_a_file_of_version_1_opens_whole(self):
+        folder = f"{self.old}/log/118215931711593-0/{0:020}.2027-01-08T140224Z"
+        os.makedirs(folder)
+        shutil.copy(ROOT + "/tests/fuzz/corpus/fuzz_cmd_history/version-1",
+                    f"{folder}/{0:020}-{3:020}.2027-01-08T140224Z.zst")
+        self.assertEqual(self.say(f"read 0.. --json --text --history {folder}/..").decode().splitlines(), [
+            r'{"offset":0,"text":"one\n","time":"2027-01-08T14:02:24.454120401Z"}',
+            r'{"offset":1,"text":"two\n","time":"2027-01-08T14:02:24.454120401Z"}',
+            r'{"offset":2,"text":"a\nb","time":"2027-01-08T14:02:24.569838241Z","key_text":"k",'
+            r'"headers":[{"name":"h","text":"v"}],"producer_time":"2026-03-01T12:00:00.000000000Z"}',
+            r'{"offset":3,"value":null,"time":"2027-01-08T14:02:24.588295965Z","key_text":"k"}'])
 
     def test_a_file_of_a_newer_version_is_named_so(self):
         self.write("orders", 0, [(MARCH_NS, b"x")], version=2)
@@ -269,7 +284,8 @@ class OtherPrograms(HistoryTest):
         self.put(0, 10_000, size=20)
         self.save()
         recipe = re.search(r"history_reading.py -->\n\n((?:    .*\n)+)", read(PAGE).decode())[1]
-        commands = recipe.replace("/mnt/old", "old").replace("2026-03", time.strftime("%Y-%m", time.gmtime())).splitlines()
+        month = time.strftime("%Y-%m", time.gmtime())
+        commands = recipe.replace("/mnt/old", "old").replace("2026-03", month).splitlines()
         self.assertEqual([command.split()[0] for command in commands], ["zstdgrep", "rg"])
         for command in commands:
             self.assertEqual(self.shell(command + " | cat").split(b":")[-1:], [lines(4242, 4243, 20)], command)

@@ -64,8 +64,8 @@ class Files(HistoryTest):
         library, = glob.glob("/usr/lib/*/faketime/libfaketimeMT.so.1")
         plain, today_ns = self.member.command, time.time_ns() // DAY_NS * DAY_NS
         for number, day in enumerate(("2026-03-30", "2026-03-31", "2026-04-01")):
-            self.member.command = lambda day=day: ["env", "LD_PRELOAD=" + library, f"FAKETIME=@{day} 23:00:00", "TZ=UTC",
-                                                   "FAKETIME_DONT_FAKE_MONOTONIC=1", *plain()]
+            self.member.command = lambda day=day: ["env", "LD_PRELOAD=" + library, f"FAKETIME=@{day} 23:00:00",
+                                                   "TZ=UTC", "FAKETIME_DONT_FAKE_MONOTONIC=1", *plain()]
             self.member.start()
             self.put(2 * number, 2 * number + 2, "log")
             self.assertEqual(self.member.stop(), 0)
@@ -173,7 +173,7 @@ class Logs(HistoryTest):
         self.say(f"token create saver --grant read,consume --out {token}")
         self.put(0, 10)
         as_saver = {"target": ("--server", "plaintext://" + self.target[1], "--token-file", token)}
-        self.save(status=1, warns="cannot save 'orders': cannot set up the reader 'clog.history': .*admin.*", **as_saver)
+        self.save(status=1, warns=".*: cannot set up the reader 'clog.history': .*admin.*", **as_saver)
         self.assertEqual(self.files(), [])
         self.save()
         self.put(10, 20)
@@ -243,7 +243,7 @@ class Proof(HistoryTest):
         self.flip(self.files()[3])
         self.rewind(0)
         self.say("trim orders 35", warns=".*")
-        self.save(status=1, warns=".*zst is damaged\nclog: the history of 'orders' lacks records 30 to 34, .*" + INCOMPLETE)
+        self.save(status=1, warns=".*zst is damaged\n.* 'orders' lacks records 30 to 34, .*" + INCOMPLETE)
         self.assertEqual(self.ranges(), [(0, 9), (10, 19), (20, 29), (30, 39), (35, 39), (40, 44)])
         self.say("trim orders 45")
         self.assertEqual(self.say("read orders 35.. --history old"), lines(35, 45))
@@ -308,6 +308,35 @@ class Proof(HistoryTest):
         self.assertEqual(self.check("orders web", status=1)[-1], "records 0..44 in 4 files")
         self.assertIn("old/ has no history of 'web'", self.complaint)
         self.say("history check data", status=1, warns="data/ has no history")
+
+
+class FullDisk(HistoryTest):
+    span = 1 << 24
+
+    def test_a_save_frees_a_member_that_its_reader_has_filled(self):
+        self.assertEqual(self.member.stop(), 0)
+        self.shell("mount -t tmpfs -o size=420m tmpfs data")
+        self.member.start()
+        self.shell("mkdir mnt/orders; echo bytes=1MB > mnt/orders/retention")
+        self.save()
+        self.shell("yes $(printf %0999d 0) | head -c 500000000 >> mnt/orders/lines", status=1)
+        self.assertIn("No space left", self.complaint)
+        size = os.path.getsize(self.member.path("orders/stream"))
+        self.save("orders --now")
+        until(lambda: self.shell("echo more 2> /dev/null >> mnt/orders/append; echo $?") == b"0\n", 60, "it has room")
+        self.assertEqual(self.shell("zstd -dc old/orders/*/*/*.zst | wc -c"), b"%d\n" % size)
+
+
+class Compressed(HistoryTest):
+    def test_blocks_of_packs_give_the_same_records(self):
+        self.span = 300_000
+        self.say("compression zstd")
+        self.clog("append", "--lines", "--log", "orders", "--header", "a=b", feed=lines(0, 20_000))
+        until(lambda: self.put(0, 20_000, "log") or glob.glob(self.member.data + "/log/*.pack"), 120, "there is a pack")
+        expected = self.say("read orders 0.. --json")
+        self.save("orders --now")
+        self.say("trim orders 20000")
+        self.assert_same(self.say("read orders 0.. --json --history old"), expected, "the history")
 
 
 class Damage(WithHistory, GapTest):

@@ -63,15 +63,17 @@ class WebDav(WithStore, HistoryTest):
         self.say("trim orders 20")
         self.put(20, 40)
         self.store.kill()
-        self.say(f"history save {self.place} orders", status=1, warns=f"cannot list {self.place}/: .*connection refused")
+        self.say(f"history save {self.place} orders", status=1, warns="cannot list rclone:.*connection refused")
         self.assertEqual(self.reader(), 20)
-        self.assertEqual(self.say(f"read orders 20.. --history {self.place}", warns=".*; reading from the cluster instead"),
+        self.assertEqual(self.say(f"read orders 20.. --history {self.place}", warns=".*; reading from the cluster .*"),
                          lines(20, 40))
         self.say(f"read orders 0.. --history {self.place}", status=1, warns="cannot read record 0 .*connection refused")
         follow = self.begin("read", "orders", "0..", "-f", "--history", self.place, **PIPES)
         self.assertRegex(follow.stderr.readline(), b"connection refused; trying again\n")
         self.store.start()
         self.assertEqual(follow.stdout.read(4000), lines(0, 40))
+        follow.kill()
+        follow.communicate()
 
 
 @thorough_only("needs dev/deps s3")
@@ -83,7 +85,9 @@ class S3(WebDav):
         self.addCleanup(counter.close)
         self.put(0, 205)
         self.say(f"history save {self.place} orders")
-        self.assertEqual(counter.take(), {"PUT": 20, "HEAD": 2 * 20, "GET": 20 + 2})
+        requests = counter.take()
+        self.assertIn(requests.pop("PUT"), range(20, 25), "a store that has just started refuses a few")
+        self.assertEqual(requests, {"HEAD": 2 * 20, "GET": 20 + 2})
         self.say(f"history save {self.place} orders")
         self.assertEqual(counter.take(), {"GET": 1}, "a run without work")
         self.say("trim orders 200")
@@ -92,19 +96,14 @@ class S3(WebDav):
         self.assertEqual(self.say(f"read orders 123 --history {self.place}"), lines(123, 124))
         self.assertEqual(counter.take(), {"HEAD": 1, "GET": 1 + 2})
 
-    def test_a_missing_bucket_is_not_created(self):
-        self.put(0, 10)
-        self.say("history save rclone:store:typo/clog orders", status=1)
-        self.assertRegex(self.complaint, "does not exist yet.*\n.*cannot write")
-        self.assertEqual(self.reader(), 0)
-
 
 class Misbehaving(HistoryTest):
     """rclone's remote is the folder `old`, and a script stands between clog and rclone."""
 
     def setUp(self):
         super().setUp()
-        self.variables = {"RCLONE_CONFIG": "/dev/null", "RCLONE_CONFIG_R_TYPE": "alias", "RCLONE_CONFIG_R_REMOTE": self.old}
+        self.variables = {"RCLONE_CONFIG": "/dev/null", "RCLONE_CONFIG_R_TYPE": "alias",
+                          "RCLONE_CONFIG_R_REMOTE": self.old}
         self.put(0, 30)
 
     def on_second_file(self, verb, action):
@@ -189,6 +188,10 @@ class Misbehaving(HistoryTest):
         self.script("rclone", "echo \"$*\" >> calls; printf '0;../\\n0;a/../../b/\\n0;/\\n;\\nrubbish\\n0;a b/\\n'")
         self.say("history check rclone:r:", status=1, warns="rclone:r: has no history")
         self.assertEqual(read(self.member.folder + "/calls").count(b"\n"), 1)
+
+    def test_a_place_that_does_not_exist_gets_a_warning(self):
+        self.say("history save rclone:r:new orders", warns="rclone:r:new/ does not exist yet; .* but no bucket")
+        self.assertEqual(self.shell("zstd -dc old/new/orders/*/*/*"), lines(0, 30))
 
     def test_a_missing_rclone_is_named(self):
         self.variables["PATH"] = self.old

@@ -46,8 +46,8 @@ class Store:
         with open(self.folder + "/said", "ab") as said:
             self.process = subprocess.Popen(self.command(), stdin=subprocess.DEVNULL, stdout=said, stderr=said,
                                             cwd=self.folder, env=os.environ | self.environment)
-        until(lambda: listens(PORT) and self.rclone("copyto", self.folder + "/rclone.conf", "store:bucket/ready",
-                                                    "--ignore-times"), 60, "the store takes a file")
+        until(lambda: listens(PORT) and self.rclone("copyto", "-I", self.folder + "/rclone.conf", "store:bucket/ready")
+              and self.rclone("cat", "store:bucket/ready"), 90, "the store takes a file, and gives it back")
 
     def kill(self):
         if self.process:
@@ -84,7 +84,7 @@ class S3(Store):
             json.dump({"identities": [{"name": "test", "actions": ["Admin", "Read", "Write", "List"], "credentials": [
                 {"accessKey": "made-up", "secretKey": "made-up-too"}]}]}, file)
         return [WEED, "server", "-ip=127.0.0.1", "-dir=data", "-s3", f"-s3.port={PORT}", "-s3.config=s3.json",
-                "-master.telemetry=false", "-master.volumeSizeLimitMB=2048", "-volume.max=64"]
+                "-master.telemetry=false", "-master.peers=none", "-master.volumeSizeLimitMB=2048", "-volume.max=64"]
 
 
 class Counter:
