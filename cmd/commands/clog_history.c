@@ -10,6 +10,7 @@
 
 #include <inttypes.h>
 #include <stdio.h>
+#include <sys/param.h>
 
 #define SINCE_VERSION "0.8.0" /* from which members know SERVICE_HISTORY_READER */
 
@@ -21,12 +22,13 @@ struct words {
 	struct buffer saved; /* the names of the logs that the place has */
 };
 
-static bool chooses(const struct words *words, const char *log)
+/* As choice_of, for all words. */
+static enum choice choice_by(const struct words *words, const char *log)
 {
+	enum choice choice = CHOICE_NONE;
 	for (int i = 0; i < words->count; i++)
-		if (choice_of(words->logs[i], log) != CHOICE_NONE)
-			return true;
-	return false;
+		choice = MAX(choice, choice_of(words->logs[i], log));
+	return choice;
 }
 
 static int compare_names(const void *a, const void *b)
@@ -87,10 +89,12 @@ static bool matches_a_log(struct remote *remote, const struct choice_item *item)
 static void check_items(struct run *run)
 {
 	struct choice_item item;
+	bool has_patterns = false;
 	uint32_t id;
 	for (int i = 0; i < run->words->count; i++) {
 		for (const char *list = run->words->logs[i]; choice_next(&list, &item);) {
 			struct clog_error notice = {0};
+			has_patterns = has_patterns || item.kind == CHOICE_PATTERN;
 			if (matches_a_log(&run->remote, &item))
 				continue;
 			if (item.kind == CHOICE_PATTERN)
@@ -101,6 +105,8 @@ static void check_items(struct run *run)
 			run->is_incomplete = run->is_incomplete || item.kind == CHOICE_NAME;
 		}
 	}
+	if (has_patterns && service_withholds(run->remote.service, SERVICE_WITHHELD_LOGS))
+		clog_warn("a pattern matches only the logs on which you have a right, and others are withheld");
 }
 
 static int choose_logs(struct run *run)
@@ -118,7 +124,9 @@ static int choose_logs(struct run *run)
 		                                         bsearch(log.name, words->saved.data,
 		                                                 words->saved.size / SERVICE_LOG_NAME_SIZE,
 		                                                 SERVICE_LOG_NAME_SIZE, compare_names) != NULL};
-		if (chooses(words, log.name) && buffer_add(&run->saves, &save, sizeof save) != 0)
+		/* The default log is listed even if it is withheld. */
+		const enum choice least = service_withholds_log(service, log.id) ? CHOICE_NAME : CHOICE_PATTERN;
+		if (choice_by(words, log.name) >= least && buffer_add(&run->saves, &save, sizeof save) != 0)
 			return clog_fail(run->err, -ENOMEM, "out of memory");
 	}
 	if (run->saves.size == 0)
@@ -212,7 +220,7 @@ static int check_logs(struct words *words, struct inventory *inventory, struct c
 	int status = life_list_logs(&words->place, &words->saved, err) == 0 ? CLOG_OK : CLOG_FAILED;
 	const char *const names = words->saved.data;
 	for (size_t at = 0; status == CLOG_OK && at < words->saved.size; at += SERVICE_LOG_NAME_SIZE)
-		if (words->count == 0 || chooses(words, names + at))
+		if (words->count == 0 || choice_by(words, names + at) != CHOICE_NONE)
 			status = check_log(&words->place, names + at, inventory, err);
 	for (int i = 0; status == CLOG_OK && i < words->count; i++) {
 		for (const char *list = words->logs[i]; status == CLOG_OK && choice_next(&list, &item);) {

@@ -280,7 +280,9 @@ static int take_place(const struct words *words, struct search *search, struct c
 	search->life = words->life;
 	if (excludes && (search->place != NULL || words->life != NULL))
 		return clog_refuse(err, "--history cannot be used with --kept or --reader, which see only the cluster");
-	return words->life != NULL && search->place == NULL ? clog_refuse(err, "--life needs --history PLACE") : CLOG_OK;
+	if (words->life != NULL && search->place == NULL)
+		return clog_refuse(err, "--life needs --history PLACE");
+	return CLOG_OK;
 }
 
 static int check_read(const struct words *words, struct clog_error *err)
@@ -419,10 +421,10 @@ int clog_tail(const struct target *target, int argc, char *argv[], struct clog_e
 		return clog_refuse(err, "--from and -n cannot be used together");
 	if (status == CLOG_OK && words.selection.written)
 		return clog_correct(err, "--written needs a range of time; use 'clog read --since 10m --written'");
+	const struct search search = {
+		.logs = words.merge, .follow = words.follow, .is_tail = true, .tail_count = words.count};
 	if (status == CLOG_OK && (words.merge != NULL || (!words.from_told && !prints_all(&words.selection))))
-		return search_logs(
-			&(struct search){.logs = words.merge, .follow = words.follow, .is_tail = true, .tail_count = words.count},
-			target, &words.selection, err);
+		return search_logs(&search, target, &words.selection, err);
 	if (status == CLOG_OK)
 		status = open_log(&remote, target, err);
 	if (status != CLOG_OK)

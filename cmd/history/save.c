@@ -320,10 +320,9 @@ static int find_start(struct saving *s, uint64_t first)
 	const bool is_behind = (rc == LIFE_NONE ? first : last.end) < s->passed;
 	s->is_urgent = s->is_urgent || is_behind; /* the reader does not hold those records back */
 	if (is_behind)
-		clog_warn("warning: %s%s lacks records that were saved before, so they are saved again if the cluster "
-		          "has "
-		          "them; "
-		          "this is normal after a restore or a change of place, but a log must not have two places",
+		clog_warn("warning: %s%s lacks records that were saved before, so they are saved again if the "
+		          "cluster has them; this is normal after a restore or a change of place, but a log must "
+		          "not have two places",
 		          s->life.place->name, s->life.path);
 	return CLOG_OK;
 }

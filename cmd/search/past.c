@@ -299,6 +299,12 @@ static int seek_source(struct merge *merge, struct merge_source *source, bool wa
 	return CLOG_OK;
 }
 
+void past_warn_of_lives(struct merge *merge, const struct merge_source *source)
+{
+	if (known_first(merge, source) == 0)
+		warn_of_start(merge, source, 0);
+}
+
 int past_seek(struct merge *merge, bool warns)
 {
 	for (size_t i = 0; i < merge->count; i++)

@@ -189,6 +189,8 @@ static int find_ranges(struct searching *s)
 			s->merge.sources[i]->lane.end = MIN(s->merge.sources[i]->lane.end, s->merge.sources[i]->sought);
 	if (s->merge.past == NULL)
 		warn_of_cuts(s);
+	else if (search->has_range && search->first == 0)
+		past_warn_of_lives(&s->merge, s->merge.sources[0]);
 	return CLOG_OK;
 }
 

@@ -211,7 +211,8 @@ class Seam(HistoryTest):
         self.say("log remove orders")
         self.say("read orders 0.. --history old", status=1, warns=f"{ALONE}.*\nclog: cannot tell which life .*{old}.*")
         self.say("log create orders")
-        self.say("read orders --since 1h --history old", warns="the range may begin before this life of 'orders'; .*")
+        for words in "--since 1h", "0..":
+            self.say(f"read orders {words} --history old", warns="the range may begin before this life of 'orders'; .*")
 
 
 class Years(HistoryTest):

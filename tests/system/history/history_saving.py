@@ -178,6 +178,11 @@ class Logs(HistoryTest):
         self.save()
         self.put(10, 20)
         self.assertIn("10 records saved", self.save(**as_saver))
+        self.shell("mkdir mnt/secret")
+        self.say("acl set - --force", feed=b"p, anonymous, orders, consume\np, user:0, orders, consume\n")
+        self.assertRegex(self.save("*", warns="a pattern matches only .* others are withheld"),
+                         r"\Aorders: 0 records .*\n\Z")
+        self.save("log", status=1, warns="cannot save 'log': .*")
 
     def test_a_terminal_shows_the_progress(self):
         self.put(0, 20)
