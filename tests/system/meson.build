@@ -381,7 +381,8 @@ endforeach
 foreach name, tests : {'append_wait': ['OneMember', 'FullDisk'], 'append_outage': ['ThreeMembers']}
   test(name, python, args: ['-B', files('commands/append_wait.py'), clogd, tests], depends: clog, suite: ['system', 'long'], timeout: 360)
 endforeach
-foreach name, tests : {'history_stores': ['WebDav', 'S3', 'Misbehaving'], 'history_faults': ['Faults', 'FaultsInAFolder', 'FaultsInS3']}
+foreach name, tests : {'history_stores': ['WebDav', 'S3', 'Misbehaving'], 'history_faults': ['Faults', 'FaultsInS3'],
+  'history_faults_folder': ['FaultsInAFolder', 'FaultsOfOneSaver']}
   test(name, python, args: ['-B', files('history/history_stores.py'), clogd, tests], depends: clog, suite: ['system', 'long'],
     timeout: 900, priority: 1)
 endforeach

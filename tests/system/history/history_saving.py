@@ -178,8 +178,16 @@ class Logs(HistoryTest):
         self.save()
         self.put(10, 20)
         self.assertIn("10 records saved", self.save(**as_saver))
-        self.shell("mkdir mnt/secret")
-        self.say("acl set - --force", feed=b"p, anonymous, orders, consume\np, user:0, orders, consume\n")
+
+    def test_a_pattern_saves_what_may_be_read_and_says_that_more_is_withheld(self):
+        self.save()
+        self.shell(f"clog() {{ {Files.program()} \"$@\"; }}; clog cert init ca --cluster clog; "
+                   "clog cert member ca one --host 127.0.0.1 --out one; clog cert client ca saver --out saver; "
+                   "echo 'p, saver, orders, consume' > policy; cp policy mnt/acl", quiet=False)
+        self.assertEqual(self.member.stop(), 0)
+        self.member.options += ("--tls", self.member.folder + "/one")
+        self.member.start()
+        self.target += ("--tls", "saver")
         self.assertRegex(self.save("*", warns="a pattern matches only .* others are withheld"),
                          r"\Aorders: 0 records .*\n\Z")
         self.save("log", status=1, warns="cannot save 'log': .*")

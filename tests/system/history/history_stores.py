@@ -1,8 +1,10 @@
 """History through rclone, and through kills and outages. The release check also uses a real S3 server."""
 
 import glob
+import json
 import os
 import random
+import re
 import signal
 import subprocess
 
@@ -10,7 +12,7 @@ import search_path  # noqa: F401
 import member
 import object_store
 from cluster import ClusterTest
-from effort import by_effort, thorough_only
+from effort import thorough_only
 from history_case import HistoryTest, WithHistory, lines, pass_midnight
 from member import read
 from searching import PIPES
@@ -204,7 +206,8 @@ class Faults(WithStore, WithHistory, ClusterTest):
     certificates = False
     limit_s = 300
     span = 20_000
-    kills, batch = 30, 250
+    saver_count, options = 2, ()
+    batch = 1000  # about the lines that are written before each kill
 
     def add_member(self, number, *more):
         return super().add_member(number, "--grpc", f"{self.net}.{number}:8400")
@@ -221,26 +224,39 @@ class Faults(WithStore, WithHistory, ClusterTest):
         self.count_written = 0
 
     def write(self):
-        count = self.dice.randrange(self.batch, 4 * self.batch)
+        count = self.dice.randrange(self.batch // 2, 3 * self.batch // 2)
         self.writer.stdin.write(lines(self.count_written, self.count_written + count))
         self.writer.stdin.flush()
         self.count_written += count
 
     def saver(self):
-        now = ["--now"] if self.dice.random() < 0.3 else []
         with open(self.member.folder + "/savers", "ab") as said:
-            return self.begin("history", "save", self.place, "orders", *now, stdout=said, stderr=said)
+            return self.begin("history", "save", self.place, "orders", *self.options, stdout=said, stderr=said)
 
-    def calls_of(self, savers):
-        """How many reads and writes they have made: a measure of their progress that needs no clock."""
-        return sum(int(line.split()[1]) for saver in savers if saver.poll() is None
-                   for line in read(f"/proc/{saver.pid}/io").splitlines() if line.startswith(b"sysc"))
+    def replenish(self, savers):
+        savers[:] = [saver for saver in savers if saver.poll() is None]
+        savers += [self.saver() for _ in range(self.saver_count - len(savers))]
+        return savers
 
     def kill_one(self, savers):
-        """Lets both run for a while, and kills one. Returns whether that was still running."""
-        wanted = self.calls_of(savers) + self.dice.randrange(by_effort(150, 400))
-        until(lambda: any(saver.poll() is not None for saver in savers) or self.calls_of(savers) >= wanted, 120)
-        victim = self.dice.choice(savers)
+        """Waits until one of them has stored a file, and kills it a random number of system calls later. Returns
+        whether it was still running."""
+        def calls(saver):
+            return sum(map(int, re.findall(rb"sysc.: (\d+)", read(f"/proc/{saver.pid}/io"))))
+
+        def has_ended():
+            return any(saver.poll() is not None for saver in savers)
+
+        def offset():
+            return json.loads(self.say("reader list orders --json"))["offset"]
+
+        before = offset()
+        until(lambda: has_ended() or offset() != before, 120)
+        if has_ended():
+            return False
+        victim = max(savers, key=calls)
+        wanted = calls(victim) + self.dice.randrange(50)
+        until(lambda: has_ended() or calls(victim) >= wanted, 120)
         victim.kill()
         return victim.wait(20) == -signal.SIGKILL
 
@@ -261,19 +277,20 @@ class Faults(WithStore, WithHistory, ClusterTest):
         self.write()
         until(lambda: os.path.getsize(followed))
         follow.send_signal(signal.SIGSTOP)
-        savers, kills = [], 0
-        while kills < self.kills:
-            self.write()
-            savers = [saver for saver in savers if saver.poll() is None]
-            savers += [self.saver() for _ in range(2 - len(savers))]
-            if not self.kill_one(savers):
-                continue
-            kills += 1
-            if kills in (10, 13):
-                self.set_store(is_up=kills == 13)
-            if kills in (11, 17, 24):
+        savers = []
+        for kills in range(1, 31):
+            until(lambda: self.write() or self.kill_one(self.replenish(savers)), 120, "a saver is killed at work")
+            if kills == 10:
+                self.set_store(is_up=False)
+                until(lambda: self.write() or self.replenish(savers)[0].wait(300) == 1, 120, "a saver fails")
+                follow.send_signal(signal.SIGCONT)
+                until(lambda: b"trying again" in read(complaints), 120, "the follower meets the outage")
+                self.set_store(is_up=True)
+            if kills in (17, 24):
                 follow.send_signal(signal.SIGSTOP if kills == 17 else signal.SIGCONT)
             if kills == 20:
+                self.write()
+                self.replenish(savers)
                 leader = self.leading()
                 leader.kill()
             if kills == 25:
@@ -297,7 +314,14 @@ class Faults(WithStore, WithHistory, ClusterTest):
 
 
 class FaultsInAFolder(Faults):
-    kind = None
+    kind, span = None, 2000
+
+
+@thorough_only("it adds only --now")
+class FaultsOfOneSaver(FaultsInAFolder):
+    """Each run ends its last file elsewhere. Two that compete for it could both store theirs."""
+
+    saver_count, options = 1, ("--now",)
 
 
 @thorough_only("needs dev/deps s3")
