@@ -65,6 +65,8 @@ static int scan(enum syntax_command command, int argc, char *argv[], const char 
 		*name++ = (struct option){"m", required_argument, NULL, OPTION_MOUNT_MODE};
 		*name++ = (struct option){"s", optional_argument, NULL, OPTION_MOUNT_STALE_KEYS};
 	}
+	if (command == COMMAND_RESTORE)
+		*name++ = (struct option){"n", required_argument, NULL, OPTION_RESTORE_NAME};
 	const int found = getopt_long(argc, argv, letters, names, NULL);
 	for (const int *id = first; *id > OPTION_NONE; id++)
 		if (found == options[*id].letter)

@@ -232,6 +232,11 @@ class Sizes(RetentionTest):
         self.clog("restore", self.folder, self.member.folder + "/new", "--trim", "--no-retention", status=2)
         self.assertIn("--no-retention and --trim cannot be used together", self.complaint)
 
+    def test_the_shortest_abbreviation_of_name_keeps_its_meaning(self):
+        self.backup()
+        said = self.clog("restore", self.folder, self.member.folder + "/new", "--n", "n7")
+        self.assertIn(b"the data folder of n7,", said)
+
 
 class FirstLevel(RetentionTest):
     level = 1
