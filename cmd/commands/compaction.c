@@ -126,8 +126,7 @@ static void warn_of_history(struct remote *remote)
 {
 	struct service_reader reader;
 	if (remote_reader(remote, SERVICE_HISTORY_READER, &reader, &(struct clog_error){0}) == CLOG_OK)
-		fprintf(stderr, "clog: warning: this log is saved by 'clog history save', and its history keeps the old "
-		                "values\n");
+		clog_warn("warning: this log is saved by 'clog history save', and its history keeps the old values");
 }
 
 int compaction_run(const struct target *target, const char *name, bool partial, struct clog_error *err)
