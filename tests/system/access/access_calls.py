@@ -17,7 +17,7 @@ from service_tables import LOG_FLAGS
 #   mount: (VERB, PATH, TEXT), in a member's mount and in clog mount      http: "METHOD PATH BODY"
 #   grpc: (METHOD, FIELDS)      kafka: (a method of Raw or a kind of request, ARGUMENTS...)      clog: its arguments
 Row = collections.namedtuple("Row", "events given mount http grpc kafka clog", defaults=["", "plain"] + [()] * 5)
-GIVEN = ("plain", "empty", "compact", "keep", "paused", "dead_letter", "locked")
+GIVEN = ("plain", "empty", "compact", "keep", "paused", "dead_letter", "locked", "saved")
 END, TRIM, RETAIN, SET_ROLE, REMOVE, TRANSFER, SET = range(7)
 L, T = "/v1/logs/LOG", "/v1/topics/LOG"
 R, G, FOLDER = L + "/readers/r", T + "/groups/r", "LOG/readers/r/"
@@ -134,6 +134,7 @@ ROWS = {
               log("ConsumeStream")],
         kafka=[("offset", "LOG", -1), ("fetch", "LOG", 0)],
         clog=on_log("read 0..", "tail", "backup - --records-only")),
+    "save history, once a run with `admin` has set that up": Row(given="saved", clog=["history save . LOG"]),
     "create a log or topic": Row(
         "create_log", mount=[("mkdir", "LOG-new")], http=[f"PUT {L}-new", f"PUT {T}?partitions=2"],
         grpc=[("CreateLog", {"log": "LOG-new"}), topic("CREATE", partitions=2)],

@@ -209,6 +209,9 @@ class Rights(member.MemberTest):
             self.call("SetFlag", log=name, reader="" if given == "compact" else words["r"], flag=given, on=True)
         if given == "dead_letter":
             self.call("SetDelivery", log=name, reader=words["r"], delivery={"attempts": 2, "dead_letter": "log"})
+        if given == "saved":
+            self.call("CreateReader", log=name, reader="clog.history")
+            self.call("SetFlag", log=name, reader="clog.history", flag="keep", on=True)
         if given == "locked":
             words["TOKEN"], requests = 1000 + self.log_count, queue.Queue()
             requests.put(clog_pb2.LockRequest(log=name, key=b"k", token=words["TOKEN"]))
@@ -430,7 +433,8 @@ class Completeness(unittest.TestCase):
         commands = found_in("cmd/tool/commands.def", r'^COMMAND\(\w+, "(\w+)", \w+, REMOTE.*\n((?:(?!COMMAND).*\n)*)')
         forms = {f"{name} {verb}".strip() for name, rest in commands for verb in re.findall(r'FORM\("([a-z]*)', rest)}
         missing = {form for form in forms if not any(call.startswith(form + " ") for call in run)}
-        self.assertEqual(missing, {"mount", "report", "bench"})  # two have their own tests; bench takes seconds
+        # The first two have their own tests, bench takes seconds, and the last asks no server.
+        self.assertEqual(missing, {"mount", "report", "bench", "history check"})
 
 
 if __name__ == "__main__":
