@@ -11,7 +11,7 @@ struct clog_error;
 
 /* All zeros at first. */
 struct pieces {
-	FILE *file;     /* NULL: there are none */
+	FILE *file;     /* NULL while no pieces are stored */
 	off_t position; /* of the piece that was read last */
 };
 

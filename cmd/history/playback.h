@@ -8,7 +8,7 @@
 
 #define PLAYBACK_MEMORY_SIZE (36U << 20) /* bytes of records that all playbacks of a merge keep in memory */
 
-/* What the calls return besides 0 and the errors of history.h. -ENODATA is a gap before `file`. */
+/* Results of the calls besides 0 and the errors of history.h. -ENODATA is a gap before `file`. */
 enum {
 	PLAYBACK_END = LIFE_NONE, /* no file has the offset, or a higher one */
 	PLAYBACK_LATE,            /* the record is from after until_ns */
@@ -37,8 +37,8 @@ bool playback_has(const struct playback *playback, uint64_t offset);
 int playback_peek(struct playback *playback, uint64_t offset, uint64_t end);
 /* After that has returned 0: sets the rest of the record, which is valid until the next call. */
 int playback_load(struct playback *playback);
-/* Lists the place again, and finds the first record from time_ns on, or `end` if there is none below that. After an
- * error, *offset is where the search has stopped. *is_first says that the history has no earlier record. */
+/* Lists the place again, and sets *offset to the first record appended at or after time_ns, but at most to `end`. After
+ * an error, *offset is where the search stopped. *is_first is true if the history has no earlier record. */
 int playback_seek(struct playback *playback, uint64_t time_ns, uint64_t end, uint64_t *offset, bool *is_first);
 /* Frees all memory, and forgets the listings. The playback can still be used. Call place_cancel first, unless it is
  * right to wait for the files in flight. */

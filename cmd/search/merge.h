@@ -29,7 +29,7 @@ struct merge_source {
 
 struct merge {
 	struct remote *remote; /* NULL: there is only the history */
-	struct past *past;     /* NULL: there is none */
+	struct past *past;     /* NULL if the search reads only the cluster */
 	bool follows;          /* repeat reads that fail in an outage, instead of failing */
 	struct clog_error *err;
 	struct merge_source *sources[SERVICE_LOG_SLOTS];

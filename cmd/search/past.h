@@ -14,7 +14,7 @@ struct merge_source;
 
 #define PAST_NOTICES_MAX 5U /* logs whose history gets a warning of its own */
 
-/* What past_peek returns besides 0, LANE_END and errors. */
+/* Results of past_peek besides 0, LANE_END and errors. */
 enum {
 	PAST_SEAM = 2, /* the source is to go on in its lane */
 	PAST_OUTAGE,   /* the place has failed, which may pass; the merge's `err` has the cause */

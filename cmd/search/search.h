@@ -30,7 +30,7 @@ struct search {
 	bool is_tail; /* start with the last `tail_count` records that the selection accepts */
 	uint64_t tail_count;
 	/* For --history. */
-	const char *place;     /* NULL: there is none */
+	const char *place;     /* the folder or bucket, or NULL to read only the cluster */
 	bool is_default_place; /* as `is_default` in past.h */
 	const char *life;      /* the value of --life, or NULL */
 	bool has_range;        /* of offsets in the one log: */

@@ -433,7 +433,8 @@ class Completeness(unittest.TestCase):
         commands = found_in("cmd/tool/commands.def", r'^COMMAND\(\w+, "(\w+)", \w+, REMOTE.*\n((?:(?!COMMAND).*\n)*)')
         forms = {f"{name} {verb}".strip() for name, rest in commands for verb in re.findall(r'FORM\("([a-z]*)', rest)}
         missing = {form for form in forms if not any(call.startswith(form + " ") for call in run)}
-        # The first two have their own tests, bench takes seconds, and the last asks no server.
+        # mount and report have their own tests, and bench takes seconds. history check needs no right, since it asks
+        # no server: history_saving.py runs it without one.
         self.assertEqual(missing, {"mount", "report", "bench", "history check"})
 
 

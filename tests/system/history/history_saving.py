@@ -6,6 +6,7 @@ import os
 import random
 import re
 import shutil
+import socket
 import subprocess
 import time
 
@@ -213,6 +214,14 @@ class Proof(HistoryTest):
         """The lines without the life, and with a file's offsets as its name."""
         output = self.say("history check old " + more, **options).decode()
         return [re.sub(r"^\S+ | in \d+\..*| of .*", "", line) for line in output.splitlines()]
+
+    def test_a_check_connects_to_no_server(self):
+        with socket.create_server(("127.0.0.1", 0)) as server:
+            target = "--server", "plaintext://127.0.0.1:%d" % server.getsockname()[1]
+            for more in "", "orders --all":
+                self.assertEqual(self.check(more, target=target), ["records 0..39 in 4 files"])
+            server.setblocking(False)
+            self.assertRaises(BlockingIOError, server.accept)
 
     def test_retention_frees_only_what_is_saved(self):
         self.put(45, 70)
