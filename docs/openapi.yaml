@@ -61,6 +61,7 @@ paths:
       parameters:
         - {name: Clog-Expected-Offset, in: header, schema: {$ref: "#/components/schemas/Number"}}
         - {$ref: "#/components/parameters/IdempotencyKey"}
+        - {$ref: "#/components/parameters/Once"}
         - {name: Clog-Key, in: header, schema: {$ref: "#/components/schemas/ClogKey"}}
         - {name: Clog-Headers, in: header, schema: {$ref: "#/components/schemas/ClogHeaders"}}
         - {name: Clog-Producer-Time, in: header, schema: {$ref: "#/components/schemas/ClogProducerTime"}}
@@ -98,6 +99,7 @@ paths:
         - {name: Content-Encoding, in: header, schema: {type: string, enum: [gzip, identity]}}
         - {name: Clog-Expected-Offset, in: header, schema: {$ref: "#/components/schemas/Number"}}
         - {$ref: "#/components/parameters/IdempotencyKey"}
+        - {$ref: "#/components/parameters/Once"}
         - {name: Clog-Key, in: header, schema: {$ref: "#/components/schemas/ClogKey"}}
         - {name: Clog-Headers, in: header, schema: {$ref: "#/components/schemas/ClogHeaders"}}
         - {name: Clog-Producer-Time, in: header, schema: {$ref: "#/components/schemas/ClogProducerTime"}}
@@ -1054,6 +1056,7 @@ components:
     FirstRow: {name: from, in: query, schema: {$ref: "#/components/schemas/Number"}, description: "The index of the first topic, log, group or offset to return."}
     Rows: {name: limit, in: query, schema: {$ref: "#/components/schemas/Number"}, description: "The maximum number of topics, logs, groups or offsets to return."}
     IdempotencyKey: {name: Idempotency-Key, in: header, schema: {type: string, minLength: 1}, description: "An id. Within the cluster's window, a repeat of the request gets the first offset and appends nothing. See docs/reference/ids.md."}
+    Once: {name: once, in: query, schema: {type: boolean}, description: "Refuses the append unless its Idempotency-Key protects it: with 409 if ids are off, and otherwise with 400."}
     Force: {name: force, in: query, schema: {type: boolean}, description: Confirms that the topic's records are to be deleted.}
     Stale: {name: stale, in: query, schema: {type: boolean}, description: "The member answers from its own state, without asking the leader."}
     LogId: {name: id, in: query, schema: {$ref: "#/components/schemas/Number"}, description: The request fails with 410 unless the log has this id.}

@@ -185,6 +185,7 @@ static void take_text(struct parameter *parameter)
 	take_switch(parameter, "replace", &target->has_replace, &target->replace);
 	take_switch(parameter, "upsert", &target->has_upsert, &target->upsert);
 	take_switch(parameter, "memory", &target->has_memory, &target->memory);
+	take_switch(parameter, "once", &target->has_once, &target->once);
 	take_scope(parameter, "log", HTTP_OF_LOG);
 	take_scope(parameter, "topic", HTTP_OF_TOPIC);
 	take_since(parameter);

@@ -28,7 +28,7 @@ struct http_target {
 	uint64_t cluster; /* the id of the only cluster that may answer */
 	bool has_cluster;
 	bool has_from, has_limit, has_id, has_prefix, has_since, has_ack, has_wait, has_lease, has_partitions;
-	bool has_force, has_stale, has_replace, has_upsert, has_pid, has_memory;
+	bool has_force, has_stale, has_replace, has_upsert, has_pid, has_memory, has_once;
 	uint64_t since_ns, wait_ms, lease_ms, partitions, pid;
 	struct http_receipt receipt; /* all 0: none */
 	uint64_t id;          /* that the log must have */
@@ -37,6 +37,7 @@ struct http_target {
 	enum http_scope scope; /* in a history: what name is the name of */
 	bool force;           /* set an access list that locks the caller out; drop a topic's records */
 	bool memory;          /* the list of members includes their memory */
+	bool once;            /* refuse the append unless its Idempotency-Key protects it */
 	/* For keys. The bytes are borrowed from the path or the query, and null unless they were given. */
 	struct service_bytes key; /* {key}; or a listing begins after it */
 	struct service_bytes prefix, to;

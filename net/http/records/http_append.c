@@ -102,6 +102,8 @@ static void start(struct http_request *request, const struct service_batch *batc
 	struct service_target target = {.log = request->log, .expected = request->expected, .user = request->user};
 	int rc;
 	do {
+		if (!http_id_allow(request))
+			return;
 		target.id = request->id != NULL ? &id : NULL;
 		rc = service_append_to(request->http->service, &request->append, &target, batch, appended, request);
 	} while (http_id_drop(request, rc));

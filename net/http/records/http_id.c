@@ -4,6 +4,7 @@
 #include "base/error/error.h"
 #include "net/http/private.h"
 #include "net/http/protocol/http_parse.h"
+#include "net/http/protocol/protocol.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -14,7 +15,10 @@
 #include <openssl/sha.h>
 
 #define IGNORED "Idempotency-Key was ignored, so a retry may append again: "
-#define OFF IGNORED "append ids are off in this cluster; an administrator turns them on with 'clog ids on'"
+
+static const char ids_off[] =
+	IGNORED "append ids are off in this cluster; an administrator turns them on with 'clog ids on'";
+static const char too_many_logs[] = IGNORED "the cluster has too many logs to add one for ids";
 
 /* The standard has the id in quotes, but most clients send it bare. */
 static struct service_bytes unquote(const char *text)
@@ -67,7 +71,7 @@ int http_id_take(struct http_request *request, const struct http_lines *lines, s
 	else if (request->expected != SERVICE_ANYWHERE)
 		request->id_warning = "Idempotency-Key was ignored, because the request has a Clog-Expected-Offset";
 	else if (state.id_window_ms == 0)
-		request->id_warning = OFF;
+		request->id_warning = ids_off;
 	else if (!is_one || id.size == 0)
 		request->id_warning = is_one ? IGNORED "it is empty" : IGNORED "the request has two different ones";
 	if (request->id_warning != NULL)
@@ -91,8 +95,24 @@ bool http_id_drop(struct http_request *request, int status)
 		return false;
 	free(request->id);
 	request->id = NULL;
-	request->id_warning = status == -EMLINK ? IGNORED "the cluster has too many logs to add one for ids" : OFF;
+	request->id_warning = status == -EMLINK ? too_many_logs : ids_off;
 	return true;
+}
+
+bool http_id_allow(struct http_request *request)
+{
+	const char *const warning = request->id_warning;
+	if (!request->target.once || (request->id != NULL && warning == NULL))
+		return true;
+	if (!http_request_answered(request))
+		return false;
+	if (warning == ids_off || warning == too_many_logs)
+		http_answer_refusal(request, REFUSAL_IDS_OFF, warning + strlen(IGNORED));
+	else
+		http_answer_error(request, -EINVAL,
+		                  "once=true needs exactly one Idempotency-Key, and cannot be used with "
+		                  "Clog-Expected-Offset or a relative producer's time");
+	return false;
 }
 
 const char *http_id_headers(const struct http_request *request, char text[HTTP_ID_HEADERS_SIZE])

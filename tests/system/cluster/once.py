@@ -228,12 +228,36 @@ class Alone(OnceTest):
                                               lambda: self.clog("ids", "off")), OFF)
         self.assertEqual(self.stream(), b'{"a":1}\n{"b":[2]}\n')
 
+    def assert_not_once(self, name, cause, **headers):
+        for path in "records", "lines":
+            answer = self.post(path + "?once=true", b"refused", **headers)
+            self.assertEqual((answer.headers["clog-refusal"], answer.json["error"]["unknown"]), (name, False))
+            self.assertIn(cause, answer.json["error"]["message"])
+
+    def test_http_refuses_an_unprotected_append_on_request(self):
+        for _ in range(2):
+            answer = self.post("records?once=true", b"x", Idempotency_Key="a")
+            self.assertEqual((answer.json["offset"], answer.headers["clog-id-window"]), (0, "300"))
+        for headers in ({}, {"Idempotency_Key": ""}, {"Idempotency_Key": "a", "Clog_Expected_Offset": "1"},
+                        {"Idempotency_Key": "a", "Clog_Producer_Time": "now"}):
+            self.assert_not_once("INVALID_REQUEST", "once=true needs", **headers)
+
+        def slow_body():
+            self.clog("ids", "off")
+            yield b"under way"
+        answer = self.post("records?once=true", slow_body(), Idempotency_Key="b")
+        self.assertEqual((answer.status, answer.headers["clog-refusal"]), (409, "IDS_OFF"))
+        self.assert_not_once("IDS_OFF", OFF, Idempotency_Key="a")
+        self.assertEqual(self.post("records?once=false", b"y", Idempotency_Key="a").status, 201)
+        self.assertEqual(self.stream(), b"xy")
+
     def test_http_appends_at_the_limit_of_logs(self):
         def create(first):
             for number in range(first, 10_000, 16):
                 users.outcome(os.mkdir, self.member.path(f"l{number}"))
         together(*(lambda first=first: create(first) for first in range(16)))
         self.assert_unprotected(self.raw_post("Idempotency-Key: a"), "too many logs")
+        self.assert_not_once("IDS_OFF", "too many logs", Idempotency_Key="a")
         self.assertEqual(self.stream(), b"x\n")
 
     def test_a_relative_time_gets_a_warning(self):
