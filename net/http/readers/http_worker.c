@@ -15,8 +15,10 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/param.h>
 
 #define TAKE_MARK (UINT64_C(1) << 63) /* ORed with the attempt in a receipt's grant, to mark a job's receipt */
+#define REVOKED_LEASE_MS 10000U       /* in which a worker whose token was revoked can go on with a new one */
 
 struct http_worker {
 	struct http *http;
@@ -268,8 +270,10 @@ static void look(struct http_worker *worker)
 		interrupt(worker);
 	else if (waits && due && !take->at_once)
 		answer(destroy(worker, SERVICE_TAKE_UNSEEN), -ENODATA);
-	else if (leased && (due || http_lease_is_revoked(worker->http, &worker->caller.principal, worker->log)))
+	else if (leased && due)
 		destroy(worker, SERVICE_TAKE_EXPIRED);
+	else if (leased && http_lease_is_revoked(worker->http, &worker->caller.principal, worker->log))
+		worker->until_ms = MIN(worker->until_ms, uv_now(worker->http->loop) + REVOKED_LEASE_MS);
 }
 
 void http_worker_look(struct http *http)

@@ -64,6 +64,17 @@ class Alone(HttpTest):
         door.ask("DELETE", "/v1/tokens/revoked")
         self.assertEqual([work(door, LONG).body, work(door).status], [b"a", 204])
 
+    def test_a_worker_goes_on_with_a_new_token_after_a_revocation(self):
+        door = self.door
+        made = door.post("/v1/tokens", json.dumps({"name": "old", "grants": ["consume"]}), "application/json")
+        token = {"Authorization": "Bearer " + made.json["token"]}
+        job = door.ask("POST", f"{READER}/take?{LONG}", **token)
+        door.ask("PUT", AUDIT)
+        door.ask("POST", f"{AUDIT}/next?{LONG}", **token)
+        door.ask("DELETE", "/v1/tokens/old")
+        self.assertEqual(door.ask("POST", f"{AUDIT}/next?{LONG}").status, 200, "the member has seen the revocation")
+        self.assertEqual([say(door, word, job).status for word in ("working", "ok")], [204, 204])
+
     def test_a_restart_that_keeps_the_descriptors_keeps_the_leases(self):
         work(self.door, LONG)
         keeper = self.member.keeper
