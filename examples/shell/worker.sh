@@ -4,8 +4,9 @@
 set -u
 : "${CLOG_CA_FILE:?}" "${CLOG_TOKEN_FILE:?}" "${CLOG_LOG:?}" "${CLOG_READER:?}"
 urls=${CLOG_URLS:?}, # the first one is in use
-reply=$(mktemp) || exit
-trap 'rm -f "$reply"' EXIT
+limit=3600           # seconds; a handler that takes longer has failed
+files=$(mktemp -d) || exit
+trap 'rm -rf "$files"' EXIT
 
 # handle FILE: your work goes here; return 0 if it is done. A job can come twice, so make it safe to repeat.
 handle() {
@@ -15,43 +16,72 @@ handle() {
 
 die() { echo "$*" >&2; exit 1; }
 
-# post PATH [JSON]: one try. Sets $status and $receipt, and leaves the body in $reply.
+# deny MESSAGE: ends the program, but gives credentials that have worked some time to be replaced.
+patience=0
+deny() { echo "$*" >&2; [ $((patience -= 1)) -ge 0 ] || exit 1; }
+
+# post SECONDS PATH [JSON]: one try. Sets $status and $taken, the receipt, and leaves the body in $files/reply.
 # Fails if the request is worth repeating, and moves on to the next member.
 post() {
   answer=$(
     trap '' INT TERM # Ctrl-C must not end curl
     token=$(cat "$CLOG_TOKEN_FILE") || exit 100 # each time, so that you can replace it
     # As an argument, the token would show in ps.
-    printf 'Authorization: Bearer %s\n' "$token" | curl -sS --proto =https -m 15 --cacert "$CLOG_CA_FILE" -H @- \
-      -H 'Content-Type: application/json' -d "${2:-}" -o "$reply" -w '%{http_code} %header{clog-receipt}' \
-      "${urls%%,*}/v1/logs/$CLOG_LOG/readers/$CLOG_READER/$1"
+    printf 'Authorization: Bearer %s\n' "$token" | curl -sS --proto =https -m "$1" --cacert "$CLOG_CA_FILE" -H @- \
+      -H 'Content-Type: application/json' -d "${3:-}" -o "$files/reply" -w '%{http_code} %header{clog-receipt}' \
+      "${urls%%,*}/v1/logs/$CLOG_LOG/readers/$CLOG_READER/$2"
   )
   case $?:$answer in
-    0:2* | 0:409*) status=${answer% *} receipt=${answer#* }; return 0 ;;
-    0:408* | 0:429* | 0:5*) echo "${urls%%,*}: ${answer% *} $(cat "$reply")" >&2 ;;
-    0:*) die "${urls%%,*}: ${answer% *} $(cat "$reply")" ;;
+    0:2* | 0:409*) status=${answer% *} taken=${answer#* } patience=20; return 0 ;;
+    0:408* | 0:429* | 0:5*) echo "${urls%%,*}: ${answer% *} $(cat "$files/reply")" >&2 ;;
+    0:401*) deny "${urls%%,*}: 401 $(cat "$files/reply")" ;;
+    0:*) die "${urls%%,*}: ${answer% *} $(cat "$files/reply")" ;;
     1:* | 3:*) die "invalid URL '${urls%%,*}' in CLOG_URLS: expected https://HOST:PORT" ;;
-    60:* | 77:*) die "${urls%%,*}: cannot verify the certificate" ;;
-    100:*) die "cannot read the token" ;;
+    60:* | 77:*) deny "${urls%%,*}: cannot verify the certificate" ;;
+    100:*) deny "cannot read the token" ;;
   esac
   urls=${urls#*,}${urls%%,*},
-  sleep 1
   return 1
+}
+
+# say WORD [JSON]: sends the receipt to the members in turn. The job's lease is at the member that answered last, and
+# outlasts that member by only 3 s. So the first round leaves a silent member after a second.
+say() {
+  first=$urls seconds=1 deadline=$(($(date +%s) + 120)) status=
+  until post $seconds "$1?receipt=$receipt" "${2:-}"; do
+    [ "$1" != working ] || runs || return
+    [ "$1" = working ] || [ -z "$stopping" ] || [ "$(date +%s)" -lt $deadline ] || return
+    [ "$urls" != "$first" ] || { sleep 0.5; seconds=$((seconds + (seconds < 4))); } # for a slow link or disk
+  done
+}
+
+runs() { [ ! -s "$files/exit" ] && kill -0 "$handler" 2>/dev/null; }
+
+# run: calls the handler, and renews the job's lease meanwhile. Sets $reason if the handler has failed.
+run() {
+  mv "$files/reply" "$files/job" && : >"$files/exit" || exit
+  (trap '' INT TERM; (handle "$files/job"); echo $? >"$files/exit"; kill -USR1 $$) &
+  handler=$! end=$(($(date +%s) + limit))
+  while runs; do
+    sleep 0.5 &
+    if ! wait $! || ! runs; then continue; fi # a signal ends the wait
+    [ "$(date +%s)" -le $end ] || { kill -KILL $handler; reason="the handler did not finish within $limit s"; return; }
+    say working
+  done
+  read -r code <"$files/exit"
+  [ "$code" = 0 ] || reason="exit status $code"
 }
 
 stopping=
 trap 'stopping=yes' INT TERM
+trap : USR1
 while [ -z "$stopping" ]; do
-  post 'take?wait=2s' || continue # a short wait, because a stop lets it finish
+  post 15 'take?wait=2s' || { sleep 1; continue; } # a short wait, because a stop lets it finish
   [ "$status" != 204 ] || continue
-  [ "$status" = 200 ] || die "cannot take a job: $status $(cat "$reply")"
-  if (trap '' INT TERM; handle "$reply"); then
-    set -- "ok?receipt=$receipt"
-  else
-    set -- "retry?receipt=$receipt" "{\"reason\":\"exit status $?\"}"
-  fi
-  # Any member accepts the receipt. 409 means that the lease has ended, or that an earlier try got through.
-  status=
-  for _ in 1 2 3 4 5 6 7 8 9 10; do post "$@" && break; done
+  [ "$status" = 200 ] || die "cannot take a job: $status $(cat "$files/reply")"
+  receipt=$taken reason=
+  run
+  if [ -z "$reason" ]; then say ok; else say retry "{\"reason\":\"$reason\"}"; fi
+  # 409 means that the lease has ended, or that an earlier try got through.
   [ "$status" = 204 ] || echo "the job's result was not confirmed, so it may come again" >&2
 done

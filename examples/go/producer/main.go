@@ -20,11 +20,12 @@ import (
 )
 
 var (
-	urls    = strings.Split(os.Getenv("CLOG_URLS"), ",") // the first one is in use
-	records = "/v1/logs/" + os.Getenv("CLOG_LOG") + "/records"
-	config  = &tls.Config{RootCAs: x509.NewCertPool()}
-	client  = http.Client{Timeout: 15 * time.Second, Transport: &http.Transport{TLSClientConfig: config}}
-	validID = regexp.MustCompile(`^[\w.:-]+$`)
+	urls      = strings.Split(os.Getenv("CLOG_URLS"), ",") // the first one is in use
+	records   = "/v1/logs/" + os.Getenv("CLOG_LOG") + "/records"
+	config    = &tls.Config{RootCAs: x509.NewCertPool()}
+	client    = http.Client{Timeout: 15 * time.Second, Transport: &http.Transport{TLSClientConfig: config}}
+	firstWord = regexp.MustCompile(`^\x{feff}?([\w.:-]+)[ \t\r\n]`)
+	patience  = 0 // how many more tries a token or certificate may fail
 )
 
 func must[T any](value T, err error) T {
@@ -34,11 +35,23 @@ func must[T any](value T, err error) T {
 	return value
 }
 
+// deny ends the program, but gives credentials that have worked some time to be replaced.
+func deny(err error) {
+	if patience--; patience < 0 {
+		log.Fatal(err)
+	}
+	log.Print(err)
+}
+
 // produce tries the members in turn. The id makes that safe, even if an earlier try was committed.
 func produce(id, record string) uint64 {
 	// Two minutes are well inside the five for which the cluster remembers an id.
 	for start := time.Now(); time.Since(start) < 2*time.Minute; time.Sleep(time.Second) {
-		token := must(os.ReadFile(os.Getenv("CLOG_TOKEN_FILE"))) // each time, so that you can replace it
+		token, err := os.ReadFile(os.Getenv("CLOG_TOKEN_FILE")) // each time, so that you can replace it
+		if err != nil {
+			deny(err)
+			continue
+		}
 		request := must(http.NewRequest("POST", urls[0]+records, strings.NewReader(record)))
 		if request.URL.Scheme != "https" {
 			log.Fatalf("invalid URL '%s' in CLOG_URLS: expected https://HOST:PORT", urls[0])
@@ -54,10 +67,13 @@ func produce(id, record string) uint64 {
 		}
 		switch {
 		case err != nil && strings.Contains(err.Error(), "x509:"):
-			log.Fatal(err)
+			deny(err)
 		case err != nil:
 			log.Print(err)
+		case answer.StatusCode == 401:
+			deny(fmt.Errorf("cannot append '%s': 401 %s", id, body))
 		case answer.StatusCode == 201:
+			patience = 10
 			if answer.Header.Get("Clog-Id-Window") == "" {
 				log.Printf("WARNING: ids are off in this cluster, so a retry can duplicate '%s'", id)
 			}
@@ -77,24 +93,30 @@ func produce(id, record string) uint64 {
 
 func main() {
 	config.RootCAs.AppendCertsFromPEM(must(os.ReadFile(os.Getenv("CLOG_CA_FILE"))))
-	stop, scanned := make(chan os.Signal, 1), make(chan bool)
+	stop, lines := make(chan os.Signal, 1), make(chan string)
 	signal.Notify(stop, syscall.SIGTERM, syscall.SIGINT)
-	input := bufio.NewScanner(os.Stdin)
-	input.Buffer(nil, 1<<20)
+	input := bufio.NewReader(os.Stdin) // a Scanner would drop carriage returns
 	for len(stop) == 0 {
-		go func() { scanned <- must(input.Scan(), input.Err()) }() // so that a signal ends the wait for input
+		go func() { // so that a signal ends the wait for input
+			line, err := input.ReadString('\n')
+			if err != nil && err != io.EOF {
+				log.Fatal(err)
+			}
+			lines <- line
+		}()
 		select {
 		case <-stop:
 			return
-		case more := <-scanned:
-			if !more {
+		case line := <-lines:
+			if line == "" {
 				return
 			}
+			line = strings.TrimSuffix(line, "\n") + "\n"
+			word := firstWord.FindStringSubmatch(line)
+			if word == nil {
+				log.Fatal("invalid line: expected an id of letters, digits and _.:- as its first word")
+			}
+			fmt.Println(word[1], produce(word[1], line))
 		}
-		id, _, _ := strings.Cut(input.Text(), " ")
-		if !validID.MatchString(id) {
-			log.Fatal("invalid line: expected an id of letters, digits and _.:- as its first word")
-		}
-		fmt.Println(id, produce(id, input.Text()+"\n"))
 	}
 }

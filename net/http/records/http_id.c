@@ -16,8 +16,8 @@
 
 #define IGNORED "Idempotency-Key was ignored, so a retry may append again: "
 
-static const char ids_off[] =
-	IGNORED "append ids are off in this cluster; an administrator turns them on with 'clog ids on'";
+static const char ids_off[] = IGNORED
+	"append ids are off in this cluster; an administrator turns them on with 'clog ids on'";
 static const char too_many_logs[] = IGNORED "the cluster has too many logs to add one for ids";
 
 /* The standard has the id in quotes, but most clients send it bare. */
