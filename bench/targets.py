@@ -28,6 +28,7 @@ import logs
 import long_turns
 import neighbours
 import network
+import packages
 import peers
 import queues
 import searches
@@ -49,6 +50,7 @@ GOALS = {
     "merge-order": "≤ 100", "merge-10": "≥ 0.5", "merge-range": "≤ 2",
     "merge-1000": "≤ 256", "merge-1000-written": "≤ 256",
     "history-save": "≥ 0.5", "history-read": "≥ 0.5", "history-size": "≤ 1.05", "history-beside": "≥ 0.4",
+    "package-python": "≥ 20000", "package-node": "≥ 20000",
     "ext4-mount-1": "≥ 2.5", "ext4-mount-64": "≥ 4",
     "mount-1": "≥ 1.3", "mount-64": "≥ 3",
     "grpc-1": "≥ 1.15", "grpc-64": "≥ 3.5", "http-64": "≥ 2",
@@ -385,6 +387,7 @@ def rows() -> Iterator[Row]:
     yield Row("librdkafka", "librdkafka producing into 1,000 partitions; into one", "records/s", bind(with_topics),
               bind(by_librdkafka, PARTITIONS), bind(by_librdkafka, 1))
     yield from ids.rows()
+    yield from packages.rows()
     yield from loggers.rows()
     yield from spools.rows()
     yield from searches.rows()

@@ -15,6 +15,7 @@ export {ClogError, DeadLetter, Refused, Retry, UnknownOutcome} from './errors.js
 const JOBS_MAX = 1024;
 const CALLS_MAX = 64; // at once, each on a connection of its own; further ones wait for their turn
 const TIMER_MS_MAX = 2 ** 31 - 1;
+const IDS_OFF = 'ids are off in this cluster: they prevent no duplicates, and unknown outcomes are not retried';
 
 /** @param {string} log */
 function logPath(log) {
@@ -101,7 +102,9 @@ export class Client {
                    .catch(error => unlessRefused(error, 'IDS_OFF', 'INVALID_REQUEST'));
       }
       answer ??= await this.#call({...request, repeat: 'never', waitMs: VERDICT_WAIT_MS});
-      this.idWindow = Number(answer.response.headers['clog-id-window'] ?? 0);
+      const window = Number(answer.response.headers['clog-id-window'] ?? 0);
+      if (window === 0 && this.idWindow !== 0 && !atLeastOnce) this.#members.warn(IDS_OFF);
+      this.idWindow = window;
       return Number(JSON.parse(answer.body).offset);
     } catch (error) {
       throw error instanceof ClogError ? Object.assign(error, {id}) : error;

@@ -43,7 +43,7 @@ class Version(unittest.TestCase):
 
     def test_one_command_carries_a_new_version_everywhere(self):
         copy = Path(self.enterContext(tempfile.TemporaryDirectory()))
-        for name in ("debian", "deploy", "dev"):
+        for name in ("debian", "deploy", "dev", "client/python", "client/node"):
             shutil.copytree(f"{ROOT}/{name}", copy / name)
         shutil.copy(ROOT + "/Containerfile", copy)
         (copy / "meson.build").write_text(text("meson.build").replace(f"'{VERSION}'", "'10.20.30'"))
@@ -55,7 +55,8 @@ class Version(unittest.TestCase):
         self.assertEqual(run(copy / "dev/version", "--check").returncode, 0)
         parsed = run("dpkg-parsechangelog", "-l", copy / "debian/changelog", "-S", "Version")
         self.assertEqual((parsed.stdout, parsed.stderr), ("10.20.30\n", ""))
-        left = run("grep", "-rwF", VERSION, copy / "Containerfile", copy / "deploy", copy / "debian/changelog")
+        left = run("grep", "-rwF", VERSION, copy / "Containerfile", copy / "deploy", copy / "debian/changelog",
+                   copy / "client")
         self.assertEqual(left.stdout, "")
 
 

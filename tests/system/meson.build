@@ -220,6 +220,10 @@ folders = {
     'watched_logs': 120,
     'watchers': 180,
   },
+  'packages': {
+    'package_calls': 360,
+    'package_installs': 240,
+  },
   'queue': {
     'clog_exec': 120,
     'clog_queue': 240,
@@ -384,6 +388,10 @@ endforeach
 foreach name, tests : {'history_stores': ['WebDav', 'S3', 'Misbehaving'], 'history_faults': ['Faults', 'FaultsInS3'],
   'history_faults_folder': ['FaultsInAFolder', 'FaultsOfOneSaver']}
   test(name, python, args: ['-B', files('history/history_stores.py'), clogd, tests], depends: clog, suite: ['system', 'long'],
+    timeout: 900, priority: 1)
+endforeach
+foreach name, tests : {'package_faults': 'MemberFaults', 'package_outages': 'Outages'}
+  test(name, python, args: ['-B', files('packages/package_faults.py'), clogd, tests], depends: clog, suite: ['system', 'long'],
     timeout: 900, priority: 1)
 endforeach
 test('containers', python, args: ['-B', files('daemon/containers.py'), clogd], depends: clog, suite: ['system', 'long'], timeout: 240)

@@ -16,11 +16,12 @@ from typing import Self
 from urllib.parse import quote, urlencode
 
 from ._errors import Error, Refused
-from ._members import PAUSE_S, VERDICT_WAIT_S, WAIT_S, Answer, Members, Repeat, Request
+from ._members import PAUSE_S, VERDICT_WAIT_S, WAIT_S, Answer, Members, Repeat, Request, logger
 from ._records import Data, Due, Entry, Headers, Message, Record, decode, encode, time_text, to_bytes
 from ._worker import Handler, Worker
 
 JOBS_MAX = 1024
+IDS_OFF = "ids are off in this cluster: they prevent no duplicates, and unknown outcomes are not retried"
 
 
 class Condition(enum.Enum):
@@ -110,7 +111,10 @@ class Client:
         except Error as error:
             error.id = id
             raise
-        self.id_window = int(answer.response.headers.get("Clog-Id-Window", 0))
+        window = int(answer.response.headers.get("Clog-Id-Window", 0))
+        if window == 0 and self.id_window != 0 and not at_least_once:
+            logger.warning(IDS_OFF)
+        self.id_window = window
         return int(json.loads(answer.body)["offset"])
 
     def _protected(self, request: Request) -> Answer | None:

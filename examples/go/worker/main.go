@@ -51,6 +51,7 @@ func deny(err error) {
 		log.Fatal(err)
 	}
 	log.Print(err)
+	time.Sleep(time.Second / 2)
 }
 
 // post makes one try. If that is worth repeating, the status is 0, and the next try goes to the next member.

@@ -8,6 +8,7 @@ import http.server
 import json
 import os
 import pathlib
+import re
 import threading
 
 import grpc
@@ -26,6 +27,8 @@ from served import ServedTest
 from stubs import clog_pb2, log_pb2
 
 OFF = "append ids are off in this cluster"
+CURL, = re.findall("`(curl .*Idempotency-Key.*?)`", (pathlib.Path(__file__).resolve().parents[3]
+                                                     / "docs/guide/writing.md").read_text(encoding="utf-8"))
 
 
 def write_once(path, record):
@@ -127,22 +130,24 @@ class Alone(OnceTest):
         self.assertEqual((sorted(answers), self.stream()), ([(0, False)] + [(0, True)] * 15, b"x"))
 
     def test_curl_retries_after_a_lost_answer(self):
-        test, statuses = self, [504, 502]
+        test, statuses = self, [504, None, 502]
 
         class Gateway(http.server.BaseHTTPRequestHandler):
             def do_POST(self):
                 answer = test.post("records", self.rfile.read(int(self.headers["Content-Length"])),
                                    Idempotency_Key=self.headers["Idempotency-Key"])
                 body = b"" if statuses else answer.body
-                self.send_response_only(statuses.pop() if statuses else answer.status)
-                self.end_headers()
-                self.wfile.write(body)
+                if status := statuses.pop() if statuses else answer.status:  # or else the member has died
+                    self.send_response_only(status)
+                    self.end_headers()
+                    self.wfile.write(body)
 
         with http.server.HTTPServer((self.host(1), 8080), Gateway) as gateway:
             threading.Thread(target=gateway.serve_forever, daemon=True).start()
-            said = self.shell(f"curl -s --noproxy '*' --retry 9 -H 'Idempotency-Key: a' -d x {self.host(1)}:8080")
+            said = self.shell(f"{CURL} -s --noproxy '*' -d x {self.host(1)}:8080")
             gateway.shutdown()
         self.assertEqual((json.loads(said), statuses, self.stream()), ({"offset": 0, "count": 1}, [], b"x"))
+        self.shell(f"{CURL} --retry 1 -s --noproxy '*' -d x {self.host(1)}:7480/v1/logs/nowhere/lines", status=22)
 
     def test_an_id_covers_a_batch(self):
         values = [b"a\n", b"a\n", b"b\n"]

@@ -48,7 +48,7 @@ def offsets(lines):
 class Program:
     """A running example, in a process group of its own. It uses the log that is named after its language."""
 
-    def __init__(self, test, language, role, urls, **changes):
+    def __init__(self, test, language, role, urls, stdout=None, **changes):
         self.name = f"the {language} {role}"
         self.folder = Path(tempfile.mkdtemp(dir=test.folder))
         environment = {"PATH": os.environ["PATH"], "TMPDIR": self.folder, "CLOG_URLS": ",".join(urls),
@@ -56,12 +56,12 @@ class Program:
                        "CLOG_LOG": language, "CLOG_READER": "workers"} | changes
         with open(self.folder / "out", "wb") as out, open(self.folder / "err", "wb") as err:
             self.process = test.spawn([word.replace("ROLE", role) for word in COMMANDS[language]], env=environment,
-                                      stdin=subprocess.PIPE, stdout=out, stderr=err, start_new_session=True)
+                                      stdin=subprocess.PIPE, stdout=stdout or out, stderr=err, start_new_session=True)
         test.addCleanup(self.process.stdin.close)
 
     def feed(self, lines, end=False):
         try:
-            os.write(self.process.stdin.fileno(), "".join(lines).encode())
+            os.write(self.process.stdin.fileno(), os.fsencode("".join(lines)))
         except BrokenPipeError:  # it has failed already
             pass
         if end:
@@ -111,14 +111,17 @@ class ExampleTest(ClusterTest):
         self.cert("client", self.folder + "/ca", "admin", "--out", self.folder + "/admin")
         self.admin = self.door(self.member, client_context(self.folder + "/admin"))
         self.anonymous = client_context(authority=self.folder + "/admin")
-        for role, grant in GRANTS.items():
-            made = self.admin.post("/v1/tokens", json.dumps({"name": role, "grants": [grant]}), "application/json")
-            Path(self.folder, role).write_text(made.json["token"] + "\n")
+        for role in GRANTS:
+            self.make_token(role)
         for language in COMMANDS:
             self.admin.create_log(language)
             self.ask("PUT", language, "/readers/workers")
             self.ask("PUT", language, "/readers/workers/delivery", "in_flight=4 timeout=30s retry=10ms..10ms")
         until(self.is_committed, 30, "all members know the tokens and the queues")
+
+    def make_token(self, role):
+        made = self.admin.post("/v1/tokens", json.dumps({"name": role, "grants": [GRANTS[role]]}), "application/json")
+        Path(self.folder, role).write_text(made.json["token"] + "\n")
 
     def door(self, member, tls):
         return Door(f"{self.net}.{member.name[1:]}:7480", tls, WAIT_S)
@@ -217,6 +220,47 @@ class ThreeMembers(ExampleTest):
 
         self.in_each_language(finish)
 
+    def test_a_job_outlasts_its_timeout_a_revoked_token_and_a_member_that_hangs(self):
+        """The handler waits, because its job is larger than the pipe that it writes to."""
+        job, first = "x" * 200_000, next(member for member in self.members if member is not self.leading())
+        others = [member for member in self.members if member is not first]
+        self.member, self.admin = others[0], self.door(others[0], self.admin.tls)
+
+        def start(language):
+            self.ask("PUT", language, "/readers/workers/delivery", "in_flight=4 timeout=8s retry=10ms")
+            self.fill(language, [job])
+            worker = Program(self, language, "worker", map(self.url, [first, *others]), stdout=subprocess.PIPE)
+            self.addCleanup(worker.process.stdout.close)
+            self.assertEqual(worker.process.stdout.read(1), b"x")
+            workers[language] = worker
+
+        def witness():
+            """Waits until a job that nobody renews has come again."""
+            self.fill("log", ["witness"])
+            for _ in range(2):
+                taken = until(lambda: self.ask("POST", "log", "/readers/workers/take").headers["Clog-Receipt"], WAIT_S)
+            self.ask("POST", "log", "/readers/workers/ok?receipt=" + taken)
+
+        def finish(language):
+            worker = workers[language]
+            holder, = self.ask("GET", language, "/readers/workers/holders").json["holders"]
+            self.assertEqual((holder["attempt"], holder["member"] == first.name), (1, False), worker.said())
+            self.assertEqual(len(worker.process.stdout.read(len(job) - 1)), len(job) - 1)
+            worker.wait_for(lambda: self.reader(language, "offset") == 1, "the job is done")
+            self.assertEqual(worker.stop().process.stdout.read(), b"")
+
+        workers = {}
+        self.ask("PUT", "log", "/readers/workers")
+        self.ask("PUT", "log", "/readers/workers/delivery", "timeout=12s retry=10ms")
+        self.in_each_language(start)
+        self.assertEqual(self.admin.ask("DELETE", "/v1/tokens/worker").status, 200)
+        for worker in workers.values():
+            worker.wait_for(lambda: "401" in worker.said(), "its token is refused")
+        self.make_token("worker")
+        first.process.send_signal(signal.SIGSTOP)
+        witness()
+        self.in_each_language(finish)
+
 
 class OneMember(ExampleTest):
     count = 1
@@ -313,6 +357,32 @@ class OneMember(ExampleTest):
                              "the job is empty|exit status 1")
 
         self.in_each_language(case)
+
+    def test_a_producer_keeps_the_bytes_of_its_lines(self):
+        lines = [b"\xef\xbb\xbfa-0 after a mark\r\n", b"a-1\r\n", b"a-2\tone\rtwo \r\r\n", b"a-3 caf\xe9\n",
+                 b"a-4 " + bytes(range(256)).replace(b"\n", b"") + b"\n", "a-5 \u2028 \\ ".encode() + b"\n",
+                 b"a-6 " + "\u00d7".encode() * 70_000 + b"\n", b"a-7 last\r"]
+
+        def case(language):
+            producer = Program(self, language, "producer", [self.url(self.member)], LANG="C.UTF-8")
+            producer.feed(map(os.fsdecode, lines), end=True).expect_end()
+            self.assertEqual(producer.printed(), [f"a-{offset} {offset}\n" for offset in range(len(lines))])
+            self.assert_same(read(self.member.path(language, "stream")), b"".join(lines) + b"\n", "the log")
+
+        self.in_each_language(case)
+
+    def test_a_producer_waits_for_a_new_token(self):
+        producers = [Program(self, language, "producer", [self.url(self.member)]) for language in COMMANDS]
+        for producer in producers:
+            producer.feed(LINES[:1]).wait_for(producer.printed, "it has appended")
+        self.assertEqual(self.admin.ask("DELETE", "/v1/tokens/producer").status, 200)
+        for producer in producers:
+            producer.feed(LINES[1:], end=True)
+        for producer in producers:
+            producer.wait_for(lambda: "401" in producer.said(), "its token is refused")
+        self.make_token("producer")
+        for producer in producers:
+            self.assertEqual(producer.expect_end().printed(), offsets(LINES))
 
     def test_mistakes_end_the_program_with_their_cause(self):
         Path(self.folder, "wrong").write_text("clog_" + "A" * 43 + "\n")

@@ -35,9 +35,11 @@ class Request(http.server.BaseHTTPRequestHandler):
         self.end_headers()
         self.wfile.write(answer.body)
 
+    do_PUT = do_POST
+
     def forward(self):
         """Gives the member's answer."""
-        return self.server.door.ask("POST", self.path, self.body, **self.headers)
+        return self.server.door.ask(self.command, self.path, self.body, **self.headers)
 
 
 class Relay(http.server.ThreadingHTTPServer):

@@ -1,0 +1,1 @@
+../lib/search_path.py
