@@ -62,8 +62,9 @@ export class Client {
     const end = performance.now() + this.#members.settings.timeoutMs;
     if (this.#calls++ >= CALLS_MAX) await new Promise(turn => this.#waiting.push(turn));
     try {
-      if (performance.now() > end) throw new Refused('timed out waiting for earlier calls of this client', 'BUSY');
-      return await this.#members.call({...request, givesUp: () => performance.now() > end});
+      const timeoutMs = end - performance.now();
+      if (timeoutMs <= 0) throw new Refused('timed out waiting for earlier calls of this client', 'BUSY');
+      return await this.#members.call({...request, timeoutMs});
     } finally {
       this.#calls--;
       this.#waiting.shift()?.();

@@ -31,7 +31,8 @@ import {ClogError, Refused, UnknownOutcome} from './errors.js';
  * @property {boolean} [waitsForSpace]
  * @property {boolean} [streams]  The caller reads the body, with `lines`.
  * @property {AbortSignal} [signal]
- * @property {(spentMs: number) => boolean} [givesUp]  By default after the client's timeout.
+ * @property {number} [timeoutMs]  By default the client's.
+ * @property {(spentMs: number) => boolean} [givesUp]  Takes the place of the timeout.
  *
  * @typedef {{member: Member, response: http.IncomingMessage, body: string}} Answer
  */
@@ -90,7 +91,8 @@ class Member {
   async ask({method, path, body, headers, streams, signal}, token, waitMs) {
     const changes = method !== 'GET';
     const outgoing = this.protocol.request(this.url, {
-      method, path, agent: this.agent, signal, headers: {...headers, ...(token ? {Authorization: `Bearer ${token}`} : {})},
+      method, path, signal, agent: this.agent,
+      headers: token ? {...headers, Authorization: `Bearer ${token}`} : headers,
     });
     watch(outgoing, waitMs + 1000 * (body?.length ?? 0) / BODY_RATE);
     let sent = false, response, answer = '';
@@ -182,8 +184,9 @@ export class Members {
 
   /** @param {Request} request @returns {Promise<Answer>} */
   async call(request) {
-    const {timeoutMs} = this.settings, count = this.all.length;
-    const {repeat = 'always', waitMs = WAIT_MS, signal, givesUp = spentMs => spentMs > timeoutMs} = request;
+    const {repeat = 'always', waitMs = WAIT_MS, signal, timeoutMs = this.settings.timeoutMs} = request;
+    const {givesUp = spentMs => spentMs > timeoutMs} = request;
+    const count = this.all.length, waitMaxMs = request.givesUp ? Infinity : timeoutMs;
     if (request.body && request.body.length > BODY_SIZE_MAX) {
       throw new Refused(`the request is too large (at most ${BODY_SIZE_MAX} bytes)`, 'TOO_LARGE');
     }
@@ -195,7 +198,7 @@ export class Members {
       const factor = Math.min(Math.ceil(tries / count), WAIT_FACTOR_MAX), bound = doubt && repeat === 'with id';
       try {
         if (!bound) token = this.readToken();
-        const answer = await member.ask(request, token, Math.min(waitMs * factor, timeoutMs));
+        const answer = await member.ask(request, token, Math.min(waitMs * factor, waitMaxMs));
         this.proven = true;
         member.reported = '';
         return answer;

@@ -12,6 +12,7 @@ import http.client
 import itertools
 import json
 import logging
+import math
 import os
 import random
 import re
@@ -192,6 +193,7 @@ class Members:
             raise Refused(f"the request is too large (at most {BODY_SIZE_MAX} bytes)", "TOO_LARGE")
         began, first, token = time.monotonic(), self.all.index(self.current), None
         began_at = time.time()  # this clock also counts while the machine is suspended
+        wait_max_s = math.inf if gives_up else self.timeout
         denied: float | None = None
         doubt: Error | None = None
         for tries in itertools.count(1):
@@ -200,7 +202,7 @@ class Members:
             bound = doubt is not None and request.repeat is Repeat.WITH_ID
             try:
                 token = token if bound else self.read_token()
-                answer = member.ask(request, token, min(request.wait_s * factor, self.timeout))
+                answer = member.ask(request, token, min(request.wait_s * factor, wait_max_s))
                 self.proven, member.reported = True, None
                 return answer
             except Error as caught:

@@ -129,7 +129,7 @@ class Worker:
         """The first signal puts the previous handlers back, so the second has its usual effect."""
         def restore() -> None:
             for number, handler in previous.items():
-                signal.signal(number, handler)
+                signal.signal(number, handler or signal.SIG_DFL)  # None if C code has set it
 
         def caught(*_: object) -> None:
             self.signalled = True

@@ -30,10 +30,14 @@ LINES = [f'order-{number} {number} × "tea" at 5% \\n $HOME * \n' for number in 
 WAIT_S = 60
 
 
+def build(name, source):
+    subprocess.run(["go", "build", "-o", name, source], cwd=BUILT.name, check=True,
+                   env=os.environ | {"GOCACHE": BUILT.name + "/cache", "GOPROXY": "off"})
+
+
 def setUpModule():
     for role in GRANTS:
-        subprocess.run(["go", "build", "-o", role, f"{EXAMPLES}/go/{role}/main.go"], cwd=BUILT.name, check=True,
-                       env=os.environ | {"GOCACHE": BUILT.name + "/cache", "GOPROXY": "off"})
+        build(role, f"{EXAMPLES}/go/{role}/main.go")
 
 
 def tearDownModule():
@@ -48,15 +52,16 @@ def offsets(lines):
 class Program:
     """A running example, in a process group of its own. It uses the log that is named after its language."""
 
-    def __init__(self, test, language, role, urls, stdout=None, **changes):
+    def __init__(self, test, language, role, urls, stdout=None, command=None, **changes):
         self.name = f"the {language} {role}"
         self.folder = Path(tempfile.mkdtemp(dir=test.folder))
         environment = {"PATH": os.environ["PATH"], "TMPDIR": self.folder, "CLOG_URLS": ",".join(urls),
                        "CLOG_CA_FILE": test.folder + "/admin/ca.pem", "CLOG_TOKEN_FILE": f"{test.folder}/{role}",
                        "CLOG_LOG": language, "CLOG_READER": "workers"} | changes
+        command = command or [word.replace("ROLE", role) for word in COMMANDS[language]]
         with open(self.folder / "out", "wb") as out, open(self.folder / "err", "wb") as err:
-            self.process = test.spawn([word.replace("ROLE", role) for word in COMMANDS[language]], env=environment,
-                                      stdin=subprocess.PIPE, stdout=stdout or out, stderr=err, start_new_session=True)
+            self.process = test.spawn(command, env=environment, stdin=subprocess.PIPE, stdout=stdout or out, stderr=err,
+                                      start_new_session=True)
         test.addCleanup(self.process.stdin.close)
 
     def feed(self, lines, end=False):
@@ -357,6 +362,20 @@ class OneMember(ExampleTest):
                              "the job is empty|exit status 1")
 
         self.in_each_language(case)
+
+    def test_a_hung_handler_fails_at_the_limit_in_shell_and_go(self):
+        shell, go = Path(BUILT.name, "hasty.sh"), Path(BUILT.name, "hasty.go")
+        shell.write_text((EXAMPLES / "shell/worker.sh").read_text().replace("limit=3600", "limit=1"))
+        go.write_text((EXAMPLES / "go/worker/main.go").read_text().replace("time.Hour", "time.Second"))
+        build("hasty", go)
+        for language, command in ("shell", ["sh", shell]), ("go", [BUILT.name + "/hasty"]):
+            self.ask("PUT", language, "/readers/workers/delivery", "in_flight=4 retry=1h..1h")
+            self.fill(language, ["x" * 200_000])  # more than the pipe holds
+            worker = Program(self, language, "worker", [self.url(self.member)], subprocess.PIPE, command)
+            self.addCleanup(worker.process.stdout.close)
+            failing = self.member.path(language, "readers/workers/failing")
+            worker.wait_for(lambda: b"did not finish within 1" in read(failing), "the attempt has failed")
+            worker.stop()
 
     def test_a_producer_keeps_the_bytes_of_its_lines(self):
         lines = [b"\xef\xbb\xbfa-0 after a mark\r\n", b"a-1\r\n", b"a-2\tone\rtwo \r\r\n", b"a-3 caf\xe9\n",

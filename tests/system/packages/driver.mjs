@@ -24,7 +24,8 @@ function rich(_, item) {
 }
 
 function tell(message) {
-  for (let rest = Buffer.from(`${JSON.stringify(message)}\n`); rest.length > 0;) rest = rest.subarray(writeSync(1, rest));
+  let rest = Buffer.from(`${JSON.stringify(message)}\n`);
+  while (rest.length > 0) rest = rest.subarray(writeSync(1, rest));
 }
 
 async function handle(job) {
@@ -44,7 +45,7 @@ let client;
 const own = {
   create(options) { client = new Client(options); },
   id_window: () => client.idWindow,
-  async crowd(log, count) { await Promise.all(Array.from({length: count}, (_, number) => client.append(log, `${number}`))); },
+  crowd: (log, length) => Promise.all(Array.from({length}, (_, number) => client.append(log, `${number}`))),
   async read(log, options) { for await (const record of client.read(log, options)) tell({record: plain(record)}); },
   work(queue, {stopped, ...options}) {
     const stop = new AbortController();
@@ -53,6 +54,7 @@ const own = {
   },
 };
 
+process.on('SIGUSR2', () => { Date.now = () => new Date().getTime() + 300_000; });
 for await (const line of createInterface({input: process.stdin})) {
   const [name, values, named] = JSON.parse(line, rich);
   const options = Object.fromEntries(Object.entries(named).map(

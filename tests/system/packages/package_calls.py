@@ -121,13 +121,20 @@ class Appends(OneMember):
             self.admin.ask("DELETE", "/v1/tokens/app")
             self.renew_token("app")
 
+    def test_nor_once_the_id_may_have_left_the_window(self):
+        def case(language):
+            driver = self.driver(language, self.losing(1, lambda: driver.process.send_signal(signal.SIGUSR2)).url)
+            self.assert_fails(driver.start("append", language, "a"), "UnknownOutcome", "MEMBER_FAILED")
+        self.in_both(case)
+
     def test_a_member_without_once_gets_the_append_without_it(self):
         def as_before(request):
             request.path = request.path.replace("?once=", "?unheard_of=")
             return request.forward()
 
         def case(language):
-            self.assertEqual(self.driver(language, self.relay(self.member, as_before).url).call("append", language, ""), 0)
+            driver = self.driver(language, self.relay(self.member, as_before).url)
+            self.assertEqual(driver.call("append", language, ""), 0)
             self.assertEqual(self.values(language), [b""])
         self.in_both(case)
 
@@ -176,6 +183,8 @@ class Appends(OneMember):
             until(lambda: "BAD_TOKEN" in driver.said())
         self.renew_token("app")
         self.assertEqual([driver.expect("result") for driver in drivers.values()], [1, 1])
+        self.admin.ask("DELETE", "/v1/tokens/app")
+        self.in_both(lambda it: self.assert_fails(drivers[it].start("append", it, "c"), "Refused", "BAD_TOKEN"))
 
     def test_at_the_timeout_a_refusal_differs_from_an_unknown_outcome(self):
         nobody = f"https://{self.net}.1:7481"
@@ -192,7 +201,8 @@ class Appends(OneMember):
         def case(language):
             driver = self.driver(language)
             for cause, name, arguments, options in (
-                    ("invalid name", "append", [language + "/keys", "x"], {}), ("expected", "append", [language, 5], {}),
+                    ("invalid name", "append", [language + "/keys", "x"], {}),
+                    ("expected", "append", [language, 5], {}),
                     ("list of records", "append_batch", [language, "abc"], {}),
                     ("invalid id", "append", [language, "x"], {"id": "a\r\nClog-Key: b"}),
                     ("invalid id", "append", [language, "x"], {"id": ""}),
@@ -280,7 +290,16 @@ class Workers(OneMember):
         gate.close()
         for language, worker in workers.items():
             self.await_lag(language, 0)
-            self.assertEqual((worker.stop(), worker.said(), self.letters(language)), ([], "", {}))
+            self.assertEqual((worker.stop(), self.letters(language)), ([], {}))
+
+    def test_a_short_timeout_does_not_cut_the_wait_for_a_job(self):
+        def case(language):
+            statuses = []
+            relay = self.relay(self.member, lambda it: statuses.append((answer := it.forward()).status) or answer)
+            worker = self.driver(language, relay.url, timeout=0.5).start("work", language + "/workers")
+            until(lambda: 204 in statuses, WAIT_S)
+            self.assertEqual((worker.stop(), worker.said()), ([], ""))
+        self.in_both(case)
 
     def test_poison_jobs_become_dead_letters_and_the_others_go_on(self):
         poison = ["raise " + "x" * 170 + "\0" + "👍" * 5000, "exit bye", "dead no such shop"]

@@ -3,6 +3,7 @@
 A driver reads calls as lines of JSON: [name, arguments, options], with Python's names. It answers each with a line that
 has `result` or `error`, after one for each `record` or `job`. Bytes are {"hex": ...}, and times {"date": ...}.
 The first word of a job says what the handler does. "wait FILE" and "block FILE" wait for a lock on that file.
+SIGUSR2 sets the driver's clock five minutes ahead, as if the machine had been suspended.
 """
 
 import atexit
@@ -91,7 +92,8 @@ class Driver:
     def message(self):
         line = self.messages.readline()
         assert line, f"the driver has ended. It said:\n{self.said()}"
-        (kind, content), = json.loads(line, object_hook=lambda it: bytes.fromhex(it["hex"]) if "hex" in it else it).items()
+        message = json.loads(line, object_hook=lambda item: bytes.fromhex(item["hex"]) if "hex" in item else item)
+        (kind, content), = message.items()
         if kind == "error":
             raise Failure(*content)
         return kind, content

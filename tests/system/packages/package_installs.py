@@ -77,7 +77,8 @@ class Installs(HttpTest):
 
     def test_pip_takes_a_git_url_and_a_source_archive(self):
         source = shutil.copytree(ROOT / "client/python", self.folder / "client/python")
-        run("bash", "-ec", "git init -q; git add client; git -c user.name=a -c user.email=a@b commit -qm c", cwd=self.folder)
+        run("bash", "-ec", "git init -q; git add client; git -c user.name=a -c user.email=a@b commit -qm c",
+            cwd=self.folder)
         self.assert_installs(f"git+file://{self.folder}#subdirectory=client/python")
         run(sys.executable, "-c", f"import clog_build; clog_build.build_sdist('{self.folder}')", cwd=source)
         self.assert_installs(*self.folder.glob("*.tar.gz"))
