@@ -83,6 +83,7 @@ struct due {
 	uint64_t idle_at;   /* when the durable mark is due, 0 when it is not */
 	uint64_t check_at;  /* when the next look is due, 0 when it is not */
 	uint64_t repeat_at; /* when unanswered requests are sent again */
+	uint64_t stood_ms;  /* when the member last went on after standing still; 0: never */
 	bool repeats;       /* the running tick sends them */
 };
 
@@ -187,6 +188,8 @@ int cluster_start_core(struct cluster *cluster, struct clog_error *err);
 void timers_arm(struct cluster *cluster);
 /* Runs the periodic work, if its time has come. */
 void timers_tick(struct cluster *cluster, uint64_t now_ms);
+/* When the member last went on after it had not run for an election timeout, as in a paused machine; 0: never. */
+uint64_t timers_stood_ms(const struct cluster *cluster);
 
 /* ---- features.c, ops.c ---- */
 

@@ -324,16 +324,17 @@ void dispatch_advance(struct cluster *cluster)
 
 /* ---- Time ---- */
 
-static void look_at_window(struct queue *queue, uint64_t now_ms)
+static void look_at_window(struct queue *queue)
 {
 	for (uint32_t i = queue->count; i > 0; i--) {
 		struct ticket *ticket = queue->window[i - 1];
-		const bool lapsed = ticket->state == TICKET_ORPHANED && now_ms >= ticket->due_ms;
+		const bool lapsed = ticket->state == TICKET_ORPHANED && queue_lease_is_over(queue, ticket->due_ms);
 		if (lapsed && MUTANT(SILENCE_COUNTS))
 			ticket_move(ticket, TICKET_FAILED);
 		else if (lapsed && !MUTANT(ORPHANS_KEPT))
 			ticket_rest(ticket, NULL);
-		else if (ticket->state == TICKET_OUT && ticket->expired && now_ms >= ticket->displaced_ms)
+		else if (ticket->state == TICKET_OUT && ticket->expired &&
+		         queue_lease_is_over(queue, ticket->displaced_ms))
 			sessions_fail(ticket);
 		else if (ticket->state == TICKET_DEFERRED)
 			ticket_move(ticket, TICKET_ACKED);
@@ -379,7 +380,7 @@ void dispatch_look(struct cluster *cluster)
 		if (!is_needed(queue, now_ms)) {
 			queue_destroy(queue, 0);
 		} else if (!queue->idle) {
-			look_at_window(queue, now_ms);
+			look_at_window(queue);
 			queue_touch(queue);
 			slips_revise(queue);
 		}

@@ -93,6 +93,7 @@ static void receive_result(struct cluster *cluster, const struct message *messag
 	if (order != SESSION_NEXT)
 		return;
 	takes->lapsed = takes->lapsed || lapsed;
+	takes->forgot = false;
 	for (size_t position = 0; updates_next(message->data, message->size, &position, &update);)
 		apply_update(takes, &update);
 	takes->lapsed = takes->lapsed && takes->confirming > 0;
@@ -124,6 +125,8 @@ static void begin_epoch(struct cluster *cluster)
 	struct takes *takes = &cluster->queues.takes;
 	session_member_begin(&takes->session, request_number(cluster), cluster->term, cluster->leader);
 	takes->asks = true;
+	if (takes->forgot)
+		takes->session.lost_ms = cluster_now(cluster);
 	for (struct take *take = TAILQ_FIRST(&takes->all); take != NULL; take = TAILQ_NEXT(take, link)) {
 		take->reported = false;
 		if (take->state == TAKE_ARRIVING || take->state == TAKE_CONFIRMING)

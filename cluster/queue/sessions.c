@@ -98,7 +98,7 @@ static void attach(struct queue_session *session, struct ticket *ticket, const s
 /* Whether the worker may still have the record through another take than the attached one (queues.h). */
 static bool may_be_elsewhere(const struct ticket *ticket)
 {
-	return cluster_now(ticket->queue->cluster) < ticket->displaced_ms;
+	return !queue_lease_is_over(ticket->queue, ticket->displaced_ms);
 }
 
 void sessions_promise(struct ticket *ticket)

@@ -367,6 +367,7 @@ static void expire(struct cluster *cluster, struct take *take, uint64_t now_ms)
 		/* The leader may still have a ticket for this take. A new epoch of the session makes it drop that. */
 		if (take->reported)
 			session_member_end(&takes->session);
+		takes->forgot = takes->forgot || take->update.attempt != 0;
 		take_destroy(takes, take, STATE_IN(take->state, ANSWERED) ? -ETIMEDOUT : -EHOSTUNREACH);
 	}
 }

@@ -115,6 +115,9 @@ struct queue {
 
 /* Whether this member leads and is ready. If its term has ended, this first frees all queues. */
 bool queue_leads(struct cluster *cluster);
+/* Whether a lease that ends at that time is over. A leader that has stood still could hear no worker meanwhile, so it
+ * first waits for a whole new lease. */
+bool queue_lease_is_over(const struct queue *queue, uint64_t end_ms);
 /* Finds a reader's queue. If there is none and `row` is given, creates it. NULL if not found or out of memory. */
 struct queue *queue_find(struct cluster *cluster, uint32_t reader, const struct readers_row *row);
 /* Ends the queue's tickets that a move, a trim or a hold of the reader has made obsolete. Returns the reader's row in

@@ -21,6 +21,7 @@
  *    The grace lasts until each member has sent a *complete* report, or for a whole lease. A report is complete if its
  *    member has run for a lease, because until then the clients of its previous process may come back. For a lease
  *    after the leader has taken a lock from a member, its reports are not complete either: the holder may not know.
+ *    Nor are they for a lease after an outage in which the member dropped a job: its worker may still have it.
  * 6. A member that is removed or becomes a spare reports no more, so the grace also waits for the end of its lease. */
 #ifndef CLOG_CLUSTER_SESSION_SESSION_H
 #define CLOG_CLUSTER_SESSION_SESSION_H
@@ -39,7 +40,9 @@ struct session_kind {
 	uint64_t asks_flag, complete_flag;
 	uint64_t fixed_flags; /* set in every report, to tell the leader what this version can do */
 	unsigned lease;       /* at the leader, in election timeouts */
-	bool waits_when_slow; /* the leader's lease does not age while a slow link delays reports (peers/slow.c) */
+	/* The leader's lease does not age while a slow link delays reports (peers/slow.c), and begins again when the
+	 * leader has stood still itself. */
+	bool waits_when_slow;
 	bool prefers_vacant;  /* a new member takes over a removed member's session only if no session is vacant */
 	/* Handles a report or an answer that the leader sends to itself. */
 	void (*receive)(struct cluster *cluster, const struct message *message);
@@ -60,7 +63,7 @@ struct session_member {
 	uint64_t term, leader;    /* of the epoch */
 	uint64_t sent, received;  /* the numbers of the epoch's last report and last answer */
 	uint64_t renewed_ms;      /* when the lease began; 0: never. It outlasts the epoch */
-	uint64_t lost_ms;         /* when the leader last took a lock away (rule 5); 0: never. It outlasts the epoch */
+	uint64_t lost_ms;         /* when a lock or job was last lost (rule 5); 0: never. It outlasts the epoch */
 	struct session_rows rows; /* for the next report */
 };
 

@@ -37,7 +37,7 @@ foreach place, more : {'several_allocation': [test_allocation_dep], 'members/joi
     'keys/leftover': [small_rounds_dep],
     'commands/change': [], 'logs/rosters': [], 'logs/undecided': [], 'logs/attributes': [], 'queue/takes': [], 'queue/attempts': [], 'queue/reclaims': [],
     'queue/retries': [], 'queue/agenda': [], 'queue/times': [], 'queue/timetable': [],
-    'queue/stoppage': [], 'queue/deferred': [], 'session/session': [],
+    'queue/stoppage': [], 'queue/deferred': [], 'queue/outages': [], 'session/session': [],
     'readers/redrive': [], 'queue/updates': [], 'keys/table': [], 'keys/values': [], 'keys/passes': [],
     'keys/races': [], 'keys/turns': [], 'commands/effect': [], 'locks/locks': [], 'locks/lock_leases': [],
     'locks/lock_fence': [], 'locks/lock_break': [], 'readers/places': [], 'durability': [], 'outage': []}
