@@ -40,7 +40,7 @@ import {ClogError, Refused, UnknownOutcome} from './errors.js';
 export const WAIT_MS = 5000; // for a sign of life, before a request that is safe to repeat moves on
 export const VERDICT_WAIT_MS = 15_000; // for other requests; a member itself gives up after 10 s
 export const PAUSE_MS = 500; // between rounds, on average
-const WAIT_FACTOR_MAX = 4; // waits grow with each round, so that a slow link or disk gets its time
+const LATER_WAIT_FACTOR = 2; // after the first round, for slow links. With more, a hung member could cost a lease
 const ID_MS = 240_000; // for which an id is repeated; the shortest window is five minutes
 const TOKEN_GRACE_MS = 10_000;
 const IDLE_MS = 50_000; // for which a connection is kept; load balancers drop it after 60 s
@@ -195,7 +195,7 @@ export class Members {
     let token, denied, doubt, error;
     for (let tries = 1; ; tries++) {
       const member = this.all[(first + tries - 1) % count];
-      const factor = Math.min(Math.ceil(tries / count), WAIT_FACTOR_MAX), bound = doubt && repeat === 'with id';
+      const factor = tries > count ? LATER_WAIT_FACTOR : 1, bound = doubt && repeat === 'with id';
       try {
         if (!bound) token = this.readToken();
         const answer = await member.ask(request, token, Math.min(waitMs * factor, waitMaxMs));

@@ -115,9 +115,9 @@ struct takes {
 	uint32_t confirming, last_id;
 	struct session_member session;
 	uint64_t asked_ms, looked_ms;
-	bool forgot; /* no leader has answered since a take with a record ended at its deadline (session.h, rule 5) */
 	bool asks;    /* the next report to the leader asks for an answer, which renews the lease */
 	bool lapsed;  /* the lease ran out while workers' answers were unconfirmed */
+	bool forgot;  /* no leader has answered since a take with a record ended at its deadline (session.h, rule 5) */
 	bool stalled; /* this member cannot read new records, so it asks for none */
 	bool raising; /* the command `raise`, which raises the cluster's level, is under way */
 	struct service_command raise;

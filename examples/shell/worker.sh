@@ -51,7 +51,7 @@ say() {
   until post $seconds "$1?receipt=$receipt" "${2:-}"; do
     [ "$1" != working ] || runs || return
     [ "$1" = working ] || [ -z "$stopping" ] || [ "$(date +%s)" -lt $deadline ] || return
-    [ "$urls" != "$first" ] || { sleep 0.5; seconds=$((seconds + (seconds < 4))); } # for a slow link or disk
+    [ "$urls" != "$first" ] || { sleep 0.5; seconds=2; } # for a slow link
   done
 }
 
@@ -59,12 +59,15 @@ runs() { [ ! -s "$files/exit" ] && kill -0 "$handler" 2>/dev/null; }
 
 # run: calls the handler, and renews the job's lease meanwhile. Sets $reason if the handler has failed.
 run() {
-  mv "$files/reply" "$files/job" && : >"$files/exit" || exit
-  (trap '' INT TERM; (handle "$files/job"); echo $? >"$files/exit"; kill -USR1 $$) &
+  mv "$files/reply" "$files/job" && : >"$files/exit" && : >"$files/nap" || exit
+  (trap '' INT TERM; (handle "$files/job"); echo $? >"$files/exit"; kill "$(cat "$files/nap")" 2>/dev/null) &
   handler=$! end=$(($(date +%s) + limit))
   while runs; do
     sleep 0.5 &
-    if ! wait $! || ! runs; then continue; fi # a signal ends the wait
+    echo $! >"$files/nap" # the handler's end cuts it short
+    ! runs || wait $! 2>/dev/null
+    : >"$files/nap"
+    runs || break
     [ "$(date +%s)" -le $end ] || { kill -KILL $handler; reason="the handler did not finish within $limit s"; return; }
     say working
   done
@@ -74,7 +77,6 @@ run() {
 
 stopping=
 trap 'stopping=yes' INT TERM
-trap : USR1
 while [ -z "$stopping" ]; do
   post 15 'take?wait=2s' || { sleep 1; continue; } # a short wait, because a stop lets it finish
   [ "$status" != 204 ] || continue

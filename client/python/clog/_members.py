@@ -29,7 +29,7 @@ from ._errors import Error, Refused, UnknownOutcome
 
 WAIT_S = 5  # for a sign of life, before a request that is safe to repeat moves on
 VERDICT_WAIT_S = 15  # for other requests; a member itself gives up after 10 s
-WAIT_FACTOR_MAX = 4  # waits grow with each round, so that a slow link or disk gets its time
+LATER_WAIT_FACTOR = 2  # after the first round, for slow links. With more, a hung member could cost a lease
 PAUSE_S = 0.5  # between rounds, on average
 ID_S = 240  # for which an id is repeated; the shortest window is five minutes
 TOKEN_GRACE_S = 10
@@ -37,6 +37,7 @@ IDLE_S = 50  # for which a connection is kept; load balancers drop it after 60 s
 BODY_RATE = 64 << 10  # the slowest upload that a member accepts, in bytes a second
 BODY_SIZE_MAX = 12 << 20  # a member would hang up on a far larger body, which looks like an unknown outcome
 LINE_SIZE_MAX = 4 << 20  # above the JSON of any record
+READ_SIZE = 256 << 10
 UNSENT = {ssl.SSLCertVerificationError: "CERTIFICATE_UNTRUSTED", socket.gaierror: "HOST_NOT_FOUND",
           TimeoutError: "CONNECT_TIMED_OUT", ConnectionError: "CONNECTION_REFUSED",
           ssl.SSLEOFError: "CONNECTION_REFUSED", ssl.SSLError: "PEER_LACKS_TLS", Exception: "NO_ROUTE_TO_HOST"}
@@ -198,7 +199,7 @@ class Members:
         doubt: Error | None = None
         for tries in itertools.count(1):
             member = self.all[(first + tries - 1) % len(self.all)]
-            factor = min(1 + (tries - 1) // len(self.all), WAIT_FACTOR_MAX)
+            factor = LATER_WAIT_FACTOR if tries > len(self.all) else 1
             bound = doubt is not None and request.repeat is Repeat.WITH_ID
             try:
                 token = token if bound else self.read_token()
@@ -229,8 +230,10 @@ class Members:
 
     def lines(self, answer: Answer) -> Iterator[bytes]:
         """Yields the whole lines of a stream, and raises an Error if it breaks or falls silent."""
+        rest = b""
         try:
-            while (line := answer.response.readline(LINE_SIZE_MAX)).endswith(b"\n"):
-                yield line
+            while len(rest) <= LINE_SIZE_MAX and (piece := answer.response.read1(READ_SIZE)):
+                *whole, rest = (rest + piece).split(b"\n")
+                yield from whole
         except (OSError, http.client.HTTPException) as error:
             raise answer.member.lost(error, True, False) from error

@@ -102,9 +102,7 @@ func say(path string, body []byte, goOn func() bool) (status int) {
 		}
 		if tries%len(urls) == 0 {
 			time.Sleep(time.Second / 2)
-			if wait < 4*time.Second { // for a slow link or disk
-				wait += time.Second
-			}
+			wait = 2 * time.Second // for a slow link
 		}
 	}
 }

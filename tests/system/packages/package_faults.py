@@ -81,6 +81,7 @@ class Faults(PackageTest):
         taken = self.door(first, self.admin.tls).ask("POST", "/v1/logs/go/readers/workers/take",
                                                      Authorization="Bearer " + self.token.read_text().strip())
         self.assertEqual(taken.status, 200)
+        self.witness = taken.headers["Clog-Receipt"]
         self.in_both(lambda language: running[language].await_appends())
         yield
         until(lambda: self.ask("POST", "go", "/readers/workers/take").status == 200, WAIT_S, "the job comes again")
@@ -127,6 +128,16 @@ class Outages(Faults):
                 self.assertIn(self.admin.post("/v1/records", b"x").status, (503, 504))
             for member in lost:
                 member.launch()
+
+    def test_no_majority_because_the_leader_and_another_member_hang(self):
+        with self.programs_at(leader := self.leading()):
+            for member in (hung := (leader, self.others[1])):
+                member.process.send_signal(signal.SIGSTOP)
+            self.assertIn(self.admin.post("/v1/records", b"x").status, (503, 504))
+            for member in hung:
+                member.process.send_signal(signal.SIGCONT)
+            release = "/v1/logs/go/readers/workers/release?receipt=" + self.witness  # its lease has survived too
+            until(lambda: self.admin.ask("POST", release).status < 500, WAIT_S)
 
     def test_a_renewed_token(self):
         with self.programs_at(self.following()):
