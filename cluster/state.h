@@ -172,6 +172,15 @@ static inline uint64_t cluster_timeouts_ms(const struct cluster *cluster, unsign
 	return (uint64_t)count * cluster->election_ms;
 }
 
+/* When the member last went on after it had not run for an election timeout, as in a paused machine; 0: never. */
+static inline uint64_t cluster_stood_ms(const struct cluster *cluster)
+{
+	const struct due *due = &cluster->due;
+	const uint64_t now_ms = cluster_now(cluster);
+	/* The messages that have piled up may come before the overdue tick. */
+	return due->check_at != 0 && now_ms >= due->check_at + cluster->election_ms ? now_ms : due->stood_ms;
+}
+
 /* ---- cluster.c ---- */
 
 /* Looks at what the core has become, applies what can be, and gives the disk and the peers what there is for them.
@@ -188,8 +197,6 @@ int cluster_start_core(struct cluster *cluster, struct clog_error *err);
 void timers_arm(struct cluster *cluster);
 /* Runs the periodic work, if its time has come. */
 void timers_tick(struct cluster *cluster, uint64_t now_ms);
-/* When the member last went on after it had not run for an election timeout, as in a paused machine; 0: never. */
-uint64_t timers_stood_ms(const struct cluster *cluster);
 
 /* ---- features.c, ops.c ---- */
 

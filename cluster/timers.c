@@ -127,14 +127,6 @@ static const struct periodic_work {
 
 #define TIMERS (sizeof timers / sizeof timers[0])
 
-uint64_t timers_stood_ms(const struct cluster *cluster)
-{
-	const struct due *due = &cluster->due;
-	const uint64_t now_ms = cluster_now(cluster);
-	/* The messages that have piled up may come before the overdue tick. */
-	return due->check_at != 0 && now_ms >= due->check_at + cluster->election_ms ? now_ms : due->stood_ms;
-}
-
 void timers_tick(struct cluster *cluster, uint64_t now_ms)
 {
 	struct due *due = &cluster->due;
@@ -142,7 +134,7 @@ void timers_tick(struct cluster *cluster, uint64_t now_ms)
 		return;
 	progress_ticked(cluster, now_ms - due->check_at);
 	ids_are_stale(cluster);
-	due->stood_ms = timers_stood_ms(cluster);
+	due->stood_ms = cluster_stood_ms(cluster);
 	due->check_at = 0;
 	due->repeats = now_ms >= due->repeat_at;
 	if (due->repeats)

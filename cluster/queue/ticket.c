@@ -328,7 +328,7 @@ void queue_destroy_all(struct cluster *cluster)
 bool queue_lease_is_over(const struct queue *queue, uint64_t end_ms)
 {
 	const struct cluster *cluster = queue->cluster;
-	const uint64_t now_ms = cluster_now(cluster), stood_ms = timers_stood_ms(cluster);
+	const uint64_t now_ms = cluster_now(cluster), stood_ms = cluster_stood_ms(cluster);
 	return now_ms >= end_ms &&
 	       (stood_ms == 0 || now_ms >= stood_ms + cluster_timeouts_ms(cluster, LEASE_AT_LEADER));
 }

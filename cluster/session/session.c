@@ -69,7 +69,7 @@ uint64_t session_lease_ms(const struct cluster *cluster, const struct session_ki
 static uint64_t silent_since_ms(const struct cluster *cluster, const struct session_kind *kind, uint64_t member,
                                 uint64_t heard_ms)
 {
-	return kind->waits_when_slow ? MAX(slow_since(cluster, member, heard_ms), timers_stood_ms(cluster)) : heard_ms;
+	return kind->waits_when_slow ? MAX(slow_since(cluster, member, heard_ms), cluster_stood_ms(cluster)) : heard_ms;
 }
 
 uint64_t session_silent_since_ms(const struct cluster *cluster, const struct session_leader *session)

@@ -42,7 +42,8 @@ FOREIGN = {"sys_admin", "linux_immutable",
            "--wait", "--replicas", "--for", "--timeout", "--strip-components",
            "--no-overwrite-dir", "--force-confold", "--branch", "--enable-static", "--disable-shared", "--disable-uv",
            "--subnet", "--network", "--rm", "--now", "--only-values", "SASL_PLAINTEXT",
-           "--retry-max-time", "POD_NAME", "YOUR_IMAGE"}  # names of others' programs
+           "--retry-max-time", "--retry-all-errors", "--retry-delay",
+           "POD_NAME", "YOUR_IMAGE"}  # names of others' programs
 
 
 def spans(page):
