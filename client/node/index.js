@@ -115,7 +115,7 @@ export class Client {
   /** @type {Api.Client['read']} */
   async *read(log, {start, since, follow = false, signal, ...others} = {}) {
     refuseOthers(others);
-    const members = this.#members, query = new URLSearchParams();
+    const members = this.#members, query = new URLSearchParams(), givesUp = follow ? () => false : undefined;
     if (start !== undefined) query.set('from', `${start}`);
     if (since !== undefined) query.set('since', timeText(since));
     let offset = -1, end = -1, heard = performance.now();
@@ -124,8 +124,7 @@ export class Client {
     for (let ranges = true; ; ranges = !follow || !ranges) {
       const began = performance.now(), before = offset;
       const path = `${logPath(log)}/${ranges ? 'records' : 'tail'}${query.size > 0 ? '?' : ''}${query}`;
-      const answer = await members.call(
-        {method: 'GET', path, streams: true, signal, givesUp: follow ? () => false : undefined});
+      const answer = await members.call({method: 'GET', path, streams: true, signal, givesUp});
       if (ranges) {
         const {headers} = answer.response;
         offset = Number(headers['clog-first-offset']);
@@ -158,6 +157,10 @@ export class Client {
           throw new Refused(`cannot read the record at offset ${offset}: ${broken.message}`, broken.code);
         }
         members.failed(answer.member, broken);
+        if (offset === before) { // a range cannot say why it breaks, but a request for the one record does
+          const one = `${logPath(log)}/records/${offset}?id=${query.get('id')}&cluster=${query.get('cluster')}`;
+          await members.call({method: 'GET', path: one, signal, givesUp});
+        }
       } else if (!follow) {
         return;
       }

@@ -20,7 +20,7 @@ from ._members import PAUSE_S, VERDICT_WAIT_S, WAIT_S, Answer, Members, Repeat, 
 from ._records import Data, Due, Entry, Headers, Message, Record, decode, encode, time_text, to_bytes
 from ._worker import Handler, Worker
 
-JOBS_MAX = 1024
+JOBS_MAX = 128  # with many more threads, one interpreter renews their leases too late
 IDS_OFF = "ids are off in this cluster: they prevent no duplicates, and unknown outcomes are not retried"
 
 
@@ -135,13 +135,14 @@ class Client:
         """
         query = {"from": start, "since": since and time_text(since)}
         end, heard = None, time.monotonic()
+        gives_up = (lambda _: False) if follow else None
         # A tail skips trimmed records, and stays silent at a member that is cut off. So after any event or silence a
         # range follows, which a leader must confirm, and which fails with the right error.
         for route in itertools.cycle(("records", "tail") if follow else ("records",)):
             began, before = time.monotonic(), query["from"]
             text = urlencode({name: value for name, value in query.items() if value is not None}, quote_via=quote)
             request = Request("GET", f"{log_path(log)}/{route}{text and '?'}{text}", streams=True)
-            answer = self._members.call(request, (lambda _: False) if follow else None)
+            answer = self._members.call(request, gives_up)
             headers, broken = answer.response.headers, None
             if route == "records":
                 offset = int(headers["Clog-First-Offset"])
@@ -166,6 +167,9 @@ class Client:
                 if not follow and time.monotonic() - heard > self._members.timeout:
                     raise Refused(f"cannot read the record at offset {offset}: {broken}", broken.name)
                 self._members.failed(answer.member, broken)
+                if offset == before:  # a range cannot say why it breaks, but a request for the one record does
+                    path = f"{log_path(log)}/records/{offset}?id={query['id']}&cluster={query['cluster']}"
+                    self._members.call(Request("GET", path), gives_up)
             elif not follow:
                 return
             if offset == before and (route == "tail" or broken):

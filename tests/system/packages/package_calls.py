@@ -4,6 +4,7 @@ import os
 import shutil
 import signal
 import time
+from pathlib import Path
 
 import search_path  # noqa: F401
 from examples import WAIT_S
@@ -199,7 +200,7 @@ class Appends(OneMember):
 
     def test_mistakes_are_errors_and_append_nothing(self):
         def case(language):
-            driver = self.driver(language)
+            driver, most = self.driver(language), {"python": 128, "node": 1024}[language]
             for cause, name, arguments, options in (
                     ("invalid name", "append", [language + "/keys", "x"], {}),
                     ("expected", "append", [language, 5], {}),
@@ -209,7 +210,8 @@ class Appends(OneMember):
                     ("delay", "append", [language, "x"], {"delay": "1h"}),
                     ("tag", "put", [language, "k", "x"], {"tag": "1"}),
                     ("invalid tag", "put", [language, "k", "x"], {"if_tag": ""}),
-                    ("LOG/READER", "work", [language], {}), ("1024", "work", [language + "/workers"], {"jobs": 1025}),
+                    ("LOG/READER", "work", [language], {}),
+                    (f"1 to {most} jobs", "work", [language + "/workers"], {"jobs": most + 1}),
                     ("no members", "create", [], {"urls": ""}), ("invalid URL", "create", [], {"urls": "n1:8443"}),
                     ("needs https", "create", [], {"urls": ["http://n1.invalid:8080"]})):
                 self.assert_fails(driver.start(name, *arguments, **options), "Mistake", "", cause)
@@ -412,7 +414,25 @@ class Reads(Scenarios, HttpTest):
         for offsets in self.in_both(lambda language: [one["offset"] for one in drivers[language].rest()]).values():
             self.assertEqual(offsets, list(range(1, self.COUNT + 1)))
 
-    def test_a_range_that_cannot_resume_is_an_error(self):
+    def test_a_damaged_record_is_named_and_never_skipped(self):
+        for value in b"sound", b"to be damaged", b"later", b"last":
+            self.door.post("/v1/records", value)
+        self.member.stop()
+        for path in filter(Path.is_file, Path(self.member.data).rglob("*")):
+            if (position := path.read_bytes().find(b"to be damaged")) >= 0:
+                with open(path, "r+b") as file:
+                    os.pwrite(file.fileno(), b"X", position)
+        self.member.start()
+
+        def case(language):
+            follower = self.driver(language).start("read", "log", follow=True)
+            driver = self.driver(language, timeout=10).start("read", "log")
+            self.assertNotIn(2, self.offsets_until_failure(driver, "RECORD_DAMAGED"))
+            until(lambda: "RECORD_DAMAGED" in follower.said(), WAIT_S)
+            self.assertIsNone(follower.process.poll())
+        self.in_both(case)
+
+    def test_a_read_that_reaches_no_member_is_an_error(self):
         drivers = self.in_both(lambda language: self.driver(language, timeout=1))
         self.member.kill()
         self.in_both(lambda language: self.assert_fails(drivers[language].start("read", "log"), "Refused",
