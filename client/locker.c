@@ -147,8 +147,7 @@ static void finish(struct service_lock *lock, int status)
 static void finish_all(struct locker *locker, int status)
 {
 	size_t count = locker->lock_count; /* callbacks may go on adding locks */
-	EACH_LOCK(locker, wish)
-	{
+	EACH_LOCK(locker, wish) {
 		if (count-- == 0)
 			break;
 		finish(wish->lock, status);
@@ -195,7 +194,7 @@ static void abandon(struct locker *locker)
 {
 	struct wish *wish;
 	exchange_cancel(&locker->exchange);
-	TAILQ_FOREACH (wish, &locker->locks, link)
+	TAILQ_FOREACH(wish, &locker->locks, link)
 		doubt(wish);
 	client_soon(locker->exchange.client);
 }
@@ -277,8 +276,8 @@ static bool is_needed(const struct locker *locker)
 {
 	const struct wish *wish;
 	TAILQ_FOREACH(wish, &locker->locks, link)
-	if (wish->lock->state != SERVICE_LOCK_OVER)
-		return true;
+		if (wish->lock->state != SERVICE_LOCK_OVER)
+			return true;
 	return locker->unlock_count > 0;
 }
 
@@ -298,10 +297,10 @@ static void start(struct locker *locker)
 	locker->checked_ms = locker->echo_ms = client_now(client);
 	locker->safe_ms = 0;
 	TAILQ_FOREACH(wish, &locker->unlocks, link)
-	say(locker, wish, ACTION(UNLOCK));
+		say(locker, wish, ACTION(UNLOCK));
 	TAILQ_FOREACH(wish, &locker->locks, link)
-	if (wish->lock->state != SERVICE_LOCK_OVER)
-		say(locker, wish, ACTION(LOCK));
+		if (wish->lock->state != SERVICE_LOCK_OVER)
+			say(locker, wish, ACTION(LOCK));
 }
 
 void locker_turn(struct client *client)
@@ -348,8 +347,7 @@ void locker_tick(struct client *client, uint64_t now_ms)
 	if (locker == NULL)
 		return;
 	log.id = SERVICE_DEFAULT_LOG;
-	EACH_LOCK(locker, wish)
-	{
+	EACH_LOCK(locker, wish) {
 		holds = holds || (wish->grant != 0 && wish->lock->state != SERVICE_LOCK_OVER);
 		if (wish->log != log.id && service_log(&client->service, wish->log, &log) != 0)
 			finish(wish->lock, -EIDRM);
@@ -385,8 +383,7 @@ bool locker_close(struct client *client)
 		return true;
 	if (locker->close_ms == 0)
 		locker->close_ms = client_now(client) + CLOSE_MS;
-	EACH_LOCK(locker, wish)
-	{
+	EACH_LOCK(locker, wish) {
 		struct service_lock *lock = wish->lock;
 		locker_unlock(&client->service, lock, false);
 		finish(lock, -ESHUTDOWN);

@@ -110,7 +110,7 @@ static bool dispatch(struct errand *errand)
 	assert(errand->kind != NULL);
 	if (errand->runner != NULL || errand->failures >= FAILURES_MAX)
 		return false;
-	LIST_FOREACH (runner, &all.runners, link) {
+	LIST_FOREACH(runner, &all.runners, link) {
 		idle = runner->kind == NULL ? runner : idle;
 		busy += runner->kind != NULL;
 		of_kind += runner->kind == errand->kind;
@@ -132,7 +132,7 @@ static void release(struct errand_runner *runner)
 	const struct errand_runner *other;
 	struct errand *next = TAILQ_FIRST(&all.errands);
 	unsigned idle = 0;
-	LIST_FOREACH (other, &all.runners, link)
+	LIST_FOREACH(other, &all.runners, link)
 		idle += other->kind == NULL;
 	runner->kind = NULL;
 	runner->input = (struct buffer){0};
@@ -184,7 +184,7 @@ static void tick(uv_timer_t *timer)
 	struct errand *errand;
 	if (TAILQ_EMPTY(&all.errands))
 		uv_timer_stop(timer);
-	TAILQ_FOREACH (errand, &all.errands, link)
+	TAILQ_FOREACH(errand, &all.errands, link)
 		if (--errand->ticks > 0)
 			dispatch(errand);
 	/* A callback may cancel any other errand. */

@@ -117,7 +117,7 @@ void claims_note_all(struct claims *table)
 {
 	struct hold_claim *claim;
 	TAILQ_FOREACH(claim, &table->urgent, link)
-	claims_note(table, claim);
+		claims_note(table, claim);
 	TAILQ_FOREACH(claim, &table->resting, link)
-	claims_note(table, claim);
+		claims_note(table, claim);
 }

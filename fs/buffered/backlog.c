@@ -41,7 +41,7 @@ static struct sum sum_of_all(void)
 	struct sum sum = {0};
 	const struct buffered *file;
 	TAILQ_FOREACH(file, backlog_files(), in_backlog)
-	add_up(&sum, file);
+		add_up(&sum, file);
 	return sum;
 }
 
@@ -103,16 +103,15 @@ int backlog_refusal(const struct fs *fs, uint32_t log)
 	if (fs->buffered.refused_count == 0)
 		return 0;
 	TAILQ_FOREACH(file, backlog_files(), in_backlog)
-	if (file->refusal != 0 && file->handle.fs == fs && node_log(&fs->keep, file->handle.kept->node) == log)
-		return file->refusal;
+		if (file->refusal != 0 && file->handle.fs == fs && node_log(&fs->keep, file->handle.kept->node) == log)
+			return file->refusal;
 	return 0;
 }
 
 int buffered_obstacle(const struct fs *fs, struct clog_error *err)
 {
 	const struct buffered *file;
-	TAILQ_FOREACH(file, backlog_files(), in_backlog)
-	{
+	TAILQ_FOREACH(file, backlog_files(), in_backlog) {
 		char path[FS_PATH_SIZE];
 		if (file->handle.fs != fs ||
 		    (file->refusal == 0 && uv_now(fs->timers.loop) - file->moved_ms < BUFFERED_STUCK_MS))

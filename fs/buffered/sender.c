@@ -45,8 +45,8 @@ static void aborted(struct wait *wait)
 	struct waiter *const waiter = CONTAINER_OF(wait, struct waiter, wait);
 	struct buffered *file;
 	TAILQ_FOREACH(file, backlog_files(), in_backlog)
-	if (wait->closes && file->handle.fs == wait->fs)
-		closers_give_up(&file->closers, waiter->awaited.closer);
+		if (wait->closes && file->handle.fs == wait->fs)
+			closers_give_up(&file->closers, waiter->awaited.closer);
 	if (wait->closes)
 		closers_failed(&waiter->file->closers, waiter->awaited.closer);
 	wait_end(wait);

@@ -178,7 +178,7 @@ void touches_done(struct watched_log *log, const struct touch *task)
 		watched_set(log->inotify, log->folder, task->end);
 	} else {
 		TAILQ_FOREACH(file, &log->files, link)
-		if (file == task->known || file->node == task->node)
-			watched_set(log->inotify, file, task->end);
+			if (file == task->known || file->node == task->node)
+				watched_set(log->inotify, file, task->end);
 	}
 }

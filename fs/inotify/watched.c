@@ -238,13 +238,13 @@ static void note(struct watched_log *log, uint64_t node)
 	struct service_log now;
 	struct watched *file;
 	TAILQ_FOREACH(file, &log->files, link)
-	if (file->node == node) {
-		file->noted_ms = now_ms(log->inotify);
-		if (file == log->keys && !log->changes.state.begun &&
-		    service_log(log->inotify->fs->service, log->id, &now) == 0)
-			changes_begin(log, &now);
-		return;
-	}
+		if (file->node == node) {
+			file->noted_ms = now_ms(log->inotify);
+			if (file == log->keys && !log->changes.state.begun &&
+			    service_log(log->inotify->fs->service, log->id, &now) == 0)
+				changes_begin(log, &now);
+			return;
+		}
 	if (service_log(log->inotify->fs->service, log->id, &now) != 0 ||
 	    (node_kind(node) == NODE_STREAM && log->file_count >= WATCHED_FILES_MAX && !make_room(log)))
 		return;
@@ -284,8 +284,8 @@ void inotify_note_since(struct fs *fs, uint64_t folder, const char *name)
 	if (inotify == NULL)
 		return;
 	TAILQ_FOREACH(entry, &inotify->names, link)
-	if (entry->log == log && strcmp(entry->name, name) == 0)
-		return;
+		if (entry->log == log && strcmp(entry->name, name) == 0)
+			return;
 	entry = inotify->name_count < WATCHED_NAMES_MAX ? malloc(sizeof *entry + size) : NULL;
 	if (entry == NULL)
 		return;

@@ -141,8 +141,7 @@ void locks_list(const struct fs *fs, struct service_command *command, bool from_
 	struct service_state state;
 	const struct lock *lock;
 	service_state(fs->service, &state);
-	TAILQ_FOREACH(lock, &fs->locks->all, in_all)
-	{
+	TAILQ_FOREACH(lock, &fs->locks->all, in_all) {
 		const struct service_lock *const claim = &lock->claim;
 		if (lock->name->node != 0 || claim->log != command->log ||
 		    (from_leader && lock->reach == LOCK_OFFERED) || command->lock_count++ >= SERVICE_LOCK_ROWS_MAX)

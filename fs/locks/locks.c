@@ -173,8 +173,7 @@ int locks_fence(const struct fs *fs, uint32_t log, struct service_bytes key, uin
 	*token = 0;
 	if (name == NULL)
 		return 0;
-	TAILQ_FOREACH(lock, &name->admitted, in_name)
-	{
+	TAILQ_FOREACH(lock, &name->admitted, in_name) {
 		if (!fences(lock))
 			continue;
 		if (lock->state == LOCK_LOST)

@@ -142,9 +142,10 @@ int http_saved_normalize(json_t *json, struct clog_error *err)
 	void *next;
 	size_t i;
 	int rc = 0;
-	json_array_foreach(json, i, value) if (rc == 0 && !json_is_string(value)) rc = http_saved_normalize(value, err);
-	json_object_foreach_safe(json, next, key, value)
-	{
+	json_array_foreach(json, i, value)
+		if (rc == 0 && !json_is_string(value))
+			rc = http_saved_normalize(value, err);
+	json_object_foreach_safe(json, next, key, value) {
 		if (rc == 0 && !json_is_string(value))
 			rc = http_saved_normalize(value, err);
 		if (rc == 0)
@@ -229,8 +230,7 @@ int http_saved_convert(json_t *json, struct clog_error *err)
 	const char *key;
 	json_t *value;
 	int rc = 0;
-	json_object_foreach(json, key, value)
-	{
+	json_object_foreach(json, key, value) {
 		if (rc == 0 && json_is_string(value))
 			rc = convert(json, key, json_string_value(value), err);
 	}

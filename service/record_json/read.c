@@ -46,8 +46,7 @@ static struct fields find_fields(json_t *object, unsigned allowed)
 	struct fields fields = {0};
 	const char *name;
 	json_t *value;
-	json_object_foreach(object, name, value)
-	{
+	json_object_foreach(object, name, value) {
 		enum field field = 0;
 		while (field < FIELDS && strcmp(name, names[field]) != 0)
 			field++;
@@ -111,8 +110,7 @@ static int read_headers(struct record_json_reader *reader, const json_t *list, s
                         struct clog_error *err)
 {
 	if (list != NULL && !json_is_null(list) && !json_is_array(list))
-		return clog_error_set(err, -EINVAL,
-		                      "'headers' must be an array of objects with 'name' and 'value'");
+		return clog_error_set(err, -EINVAL, "'headers' must be an array of objects with 'name' and 'value'");
 	for (size_t i = 0; i < json_array_size(list); i++) {
 		struct service_header header = {0};
 		struct clog_error cause;
@@ -124,8 +122,7 @@ static int read_headers(struct record_json_reader *reader, const json_t *list, s
 	return 0;
 }
 
-static int read_time(struct record_json_reader *reader, const json_t *json, uint64_t *time_ns,
-                     struct clog_error *err)
+static int read_time(struct record_json_reader *reader, const json_t *json, uint64_t *time_ns, struct clog_error *err)
 {
 	const bool strict = reader->mode == RECORD_JSON_STRICT;
 	const char *text = json_string_value(json);
