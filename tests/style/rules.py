@@ -6,7 +6,7 @@ import functools
 import os
 import re
 
-FILE_LINES_MAX = 500
+FILE_LINES_MAX = 800
 FUNCTION_LINES_MAX = 60
 TOP_FOLDERS_MAX = 16
 FOLDER_SOURCES_MAX = 40

@@ -130,10 +130,10 @@ class Rules(unittest.TestCase):
     def test_a_good_tree_passes(self):
         self.assertEqual(self.breaches({"log/log.h": DOOR, "log/store.c": SOURCE, "README.md": "# clog\n"}), [])
 
-    def test_files_over_500_lines(self):
-        self.assert_fine("log/long.c", "int a;\n" * 500)
-        self.assert_breach("log/long.c", "int a;\n" * 501, 501, "501 lines")
-        self.assert_breach("log/long.c", "int a;\n" * 500 + "int a;", 501, "501 lines")
+    def test_files_over_800_lines(self):
+        self.assert_fine("log/long.c", "int a;\n" * 800)
+        self.assert_breach("log/long.c", "int a;\n" * 801, 801, "801 lines")
+        self.assert_breach("log/long.c", "int a;\n" * 800 + "int a;", 801, "801 lines")
 
     def test_functions_over_60_lines(self):
         self.assert_fine("log/long.c", "int a;\n" + function(60) + function(60, "other"))
