@@ -66,7 +66,7 @@ help_texts = custom_target('help_texts', input: ['../docs/commands.py', 'tool/co
   depend_files: '../service/flags.h',
   command: [find_program('python3'), '-B', '@INPUT0@', '--texts', '@OUTPUT@'])
 
-clog = executable('clog', help_texts, commit, 'report/clog_report.c', 'report/redact.c',
+clog = executable('clog', help_texts, commit, 'report/clog_report.c', 'report/machine.c', 'report/redact.c',
   'backup/backup_check.c', 'backup/backup_fetch.c', 'backup/backup_gap.c', 'backup/backup_jobs.c',
   'backup/backup_kept.c', 'backup/backup_list.c', 'backup/backup_match.c',
   'commands/client_files.c', 'commands/clog.c', 'commands/clog_backup.c', 'commands/cert_notes.c', 'commands/clog_cert.c', 'commands/clog_cluster.c', 'commands/clog_member.c',

@@ -29,7 +29,7 @@ _clog_words() {
     group/) words='list show move keep pause resume remove --server --tls --token-file' ;;
     group/*) words='--json --since first end yes no --server --tls --token-file --quiet' ;;
     status/*) words='--json --server --tls --token-file --quiet' ;;
-    report/*) words='--server --tls --token-file --quiet' ;;
+    report/*) words='--events --server --tls --token-file --quiet' ;;
     member/) words='list remove role --mount --server --tls --token-file' ;;
     member/*) words='--json --mount voter standby spare --server --tls --token-file --quiet' ;;
     transfer/*) words='--mount --server --tls --token-file --quiet' ;;
@@ -117,7 +117,7 @@ _clog() {
       --if-version | --pid | -w | --timeout | -E | --conflict-exit-code | --once | --owner | --mode | \
       --fsname | --append-timeout | --long-lines | --spool | --spool-size | --metrics | --seconds | --size \
       | --outstanding | --connections | --rate | --bytes | --age | --cap | --in-flight | --retry | --delay \
-      | --partitions | --cluster | --level | --grant | --ttl | --out | --host | --days | --name) ((i++)) ;;
+      | --partitions | --events | --cluster | --level | --grant | --ttl | --out | --host | --days | --name) ((i++)) ;;
     # end common
       -*) ;;
       *) plain+=("${typed[i]}") ;;
@@ -125,7 +125,7 @@ _clog() {
   done
   case $before in
     # begin values: made by docs/commands.py
-    --tls | --token-file | --spool | --mount | --out) mapfile -t COMPREPLY < <(compgen -f -- "$word"); return ;;
+    --tls | --token-file | --spool | --events | --mount | --out) mapfile -t COMPREPLY < <(compgen -f -- "$word"); return ;;
     --allow-other | --guard | --read-only | --wait | --inotify | --stale-keys | --compact | --expire-keys | --whole-parts | --append-time | --keep) mapfile -t COMPREPLY < <(compgen -W 'yes no' -- "$word"); return ;;
     --long-lines) mapfile -t COMPREPLY < <(compgen -W 'refuse split' -- "$word"); return ;;
     --grant) mapfile -t COMPREPLY < <(compgen -W 'produce read consume observe admin' -- "$word"); return ;;

@@ -14,8 +14,6 @@
 #include <time.h>
 #include <unistd.h>
 
-#define CONFIGURATION "clogd.yaml"
-#define SERVICE_CONFIGURATION "/etc/clog/" CONFIGURATION
 #define DAY_S 86400
 #define DATE_SIZE 32u
 
@@ -68,10 +66,10 @@ static bool find_certificates(char folder[static PATH_MAX], const char *data)
 {
 	static struct config config;
 	char configured[PATH_MAX], wanted[PATH_MAX];
-	if (config_load(&config, SERVICE_CONFIGURATION, NULL) == 0 && config.tls[0] == '/' && config.data[0] == '/' &&
+	if (config_load(&config, CONFIG_SERVICE_PATH, NULL) == 0 && config.tls[0] == '/' && config.data[0] == '/' &&
 	    resolve(configured, config.data) && resolve(wanted, data) && strcmp(configured, wanted) == 0)
 		return snprintf(folder, PATH_MAX, "%s", config.tls) < PATH_MAX;
-	return beside(folder, data, CONFIGURATION) && access(folder, F_OK) == 0 && beside(folder, data, "");
+	return beside(folder, data, CONFIG_FILE_NAME) && access(folder, F_OK) == 0 && beside(folder, data, "");
 }
 
 static void take_name(const char **name, const char *found, const char *what, const char *folder)
@@ -205,7 +203,7 @@ void cert_notes_authority(const char *authority, const char *folder, unsigned da
 void cert_notes_configuration(const char *folder)
 {
 	char path[PATH_MAX];
-	if (snprintf(path, sizeof path, "%s/" CONFIGURATION, folder) < (int)sizeof path && access(path, F_OK) == 0)
+	if (snprintf(path, sizeof path, "%s/" CONFIG_FILE_NAME, folder) < (int)sizeof path && access(path, F_OK) == 0)
 		fprintf(stderr,
 		        "clog: copy only the .pem files to the member's machine: %s would overwrite the configuration "
 		        "there. Next time, use 'clog cert renew'\n",

@@ -62,16 +62,9 @@ static void write_member(struct service *service, FILE *stream)
 
 static void write_options(FILE *stream)
 {
-	struct options *const shown = malloc(sizeof *shown);
-	if (shown == NULL)
-		return;
-	*shown = *told;
-	if (shown->trace != NULL) /* a URL may have a password or a key */
-		shown->trace = "(not shown)";
-	char *const text = options_render(shown);
+	char *const text = options_render_public(told);
 	(void)fprintf(stream, "\n## options\n%s", text != NULL ? text : "out of memory\n");
 	free(text);
-	free(shown);
 }
 
 static void write_flags(FILE *stream, const struct service_log *log, const struct service_reader *reader)

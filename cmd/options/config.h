@@ -18,6 +18,10 @@ struct clog_error;
 #define CONFIG_AUDIENCE_SIZE 256         /* bytes of an audience's or issuer's name, its NUL included */
 #define CONFIG_ADDRESS_SIZE 264          /* bytes of HOST:PORT, its NUL included */
 
+/* The file that `clog cluster init` writes, and where the installed service has it. */
+#define CONFIG_FILE_NAME "clogd.yaml"
+#define CONFIG_SERVICE_PATH "/etc/clog/" CONFIG_FILE_NAME
+
 /* The spool that `clog cluster init` names, in a folder that an installation provides. */
 #define CONFIG_SPOOLS "/var/spool/clog"
 #define CONFIG_MEMBER_SPOOL CONFIG_SPOOLS "/member"

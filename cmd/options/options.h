@@ -105,6 +105,8 @@ bool options_any_host(const struct options *options, const char *listen, const c
 /* Gives the options as lines of a configuration file that says the same, which the caller frees; NULL without memory.
  * Bytes of a path that are not UTF-8 are kept, although YAML has no place for them. */
 char *options_render(const struct options *options);
+/* The same for a bug report: without the URL of `trace`, which may have a password or a key. */
+char *options_render_public(const struct options *options);
 
 /* What --help prints. */
 extern const char options_help[];

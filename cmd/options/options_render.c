@@ -105,3 +105,15 @@ char *options_render(const struct options *options)
 	}
 	return text;
 }
+
+char *options_render_public(const struct options *options)
+{
+	struct options *const shown = malloc(sizeof *shown);
+	if (shown == NULL)
+		return NULL;
+	*shown = *options;
+	shown->trace = shown->trace != NULL ? "(not shown)" : NULL;
+	char *const text = options_render(shown);
+	free(shown);
+	return text;
+}

@@ -2,6 +2,7 @@
 #include "client/client.h"
 #include "cmd/commands/status.h"
 #include "cmd/options/commit.h"
+#include "cmd/report/machine.h"
 #include "cmd/report/redact.h"
 #include "cmd/tool/advice.h"
 #include "cmd/tool/clog.h"
@@ -10,16 +11,18 @@
 #include "cmd/tool/syntax.h"
 #include "cmd/tool/target.h"
 
-#include <fcntl.h>
-#include <spawn.h>
+#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/utsname.h>
-#include <sys/wait.h>
 #include <time.h>
 #include <unistd.h>
 
-#define JOURNAL_LINES "200"
+struct text {
+	FILE *stream;
+	char *bytes;
+	size_t size;
+};
 
 struct answer {
 	FILE *stream;
@@ -27,13 +30,13 @@ struct answer {
 	bool done;
 };
 
-static void write_events(FILE *from, FILE *stream, const char *heading)
+static void write_events(FILE *from, FILE *stream)
 {
 	char *line = NULL;
 	size_t capacity = 0;
 	for (bool is_first = true; getline(&line, &capacity, from) > 0; is_first = false) {
 		if (is_first)
-			(void)fprintf(stream, "\n## %s\n", heading);
+			(void)fputs("\n## recent events\n", stream);
 		line[strcspn(line, "\n")] = '\0';
 		redact_line(line, stream);
 	}
@@ -50,7 +53,7 @@ static void take_answer(void *arg, int status, struct service_bytes text, struct
 		(void)fwrite(text.data, 1, text.size, answer->stream);
 	FILE *const from = events.size > 0 ? fmemopen((void *)events.data, events.size, "r") : NULL;
 	if (from != NULL)
-		write_events(from, answer->stream, "recent events");
+		write_events(from, answer->stream);
 }
 
 static void write_failure(FILE *stream, struct clog_error *cause)
@@ -73,31 +76,6 @@ static void write_member(struct remote *remote, FILE *stream)
 	write_failure(stream, &cause);
 }
 
-/* A member that has crashed or does not start has left its events only here. */
-static void write_journal(FILE *stream)
-{
-	const char *const words[] = {"journalctl",         "--quiet", "--no-pager",  "--output=cat",
-	                             "--identifier=clogd", "--lines", JOURNAL_LINES, NULL};
-	posix_spawn_file_actions_t actions;
-	pid_t child = 0;
-	int ends[2];
-	if (pipe2(ends, O_CLOEXEC) != 0)
-		return;
-	posix_spawn_file_actions_init(&actions);
-	posix_spawn_file_actions_adddup2(&actions, ends[1], STDOUT_FILENO);
-	posix_spawn_file_actions_addopen(&actions, STDERR_FILENO, "/dev/null", O_WRONLY, 0);
-	const bool runs = posix_spawnp(&child, words[0], &actions, NULL, (char *const *)words, environ) == 0;
-	posix_spawn_file_actions_destroy(&actions);
-	close(ends[1]);
-	FILE *const from = fdopen(ends[0], "r");
-	if (from != NULL)
-		write_events(from, stream, "this machine's journal");
-	else
-		close(ends[0]);
-	if (runs)
-		waitpid(child, NULL, 0);
-}
-
 static int print_head(struct clog_error *err)
 {
 	const time_t now = time(NULL);
@@ -111,50 +89,90 @@ static int print_head(struct clog_error *err)
 		date, commit_name, system.sysname, system.release, system.machine);
 }
 
-/* Prints the status, and gathers the other parts in the stream. */
-static int gather(const struct target *target, FILE *stream, struct clog_error *err)
+/* Prints the status, and gathers the member's parts in the stream. */
+static int gather(const struct target *target, FILE *stream, bool *answered, struct clog_error *err)
 {
 	struct target named = *target;
 	struct clog_error cause = {0};
 	struct remote remote;
 	named.with_mounts = named.with_notes = true;
 	int status = remote_open(&remote, &named, 1, &cause);
+	*answered = status == CLOG_OK;
 	if (status == CLOG_USAGE) {
 		*err = cause;
 		return status;
 	}
-	if (status == CLOG_OK) {
-		status = status_print(&remote, err);
-		write_member(&remote, stream);
-		remote_close(&remote);
-	} else {
-		status = CLOG_OK;
+	if (status != CLOG_OK) {
 		write_failure(stream, &cause);
+		return CLOG_OK;
 	}
-	write_journal(stream);
+	status = status_print(&remote, err);
+	write_member(&remote, stream);
+	remote_close(&remote);
+	return status;
+}
+
+/* Prints what has been gathered since the last call. */
+static int print_gathered(struct text *text, struct clog_error *err)
+{
+	if (fflush(text->stream) != 0)
+		return clog_fail(err, -ENOMEM, "out of memory");
+	const int status = output_write(text->bytes, text->size, err);
+	rewind(text->stream);
+	return status == CLOG_OK ? output_flush(err) : status;
+}
+
+static int print_parts(const struct target *target, const char *data, FILE *events, struct text *text,
+                       struct clog_error *err)
+{
+	bool answered = false;
+	int status = print_head(err);
+	if (status == CLOG_OK)
+		status = gather(target, text->stream, &answered, err);
+	if (status != CLOG_OK)
+		return status;
+	machine_write_service(text->stream);
+	if (events != NULL)
+		machine_write_events(events, text->stream);
+	status = print_gathered(text, err); /* now, because the member's disk may hang */
+	if (status != CLOG_OK)
+		return status;
+	if (!machine_write_member(data, text->stream) && !answered)
+		(void)fputs("clog: to report on a stopped member, run 'clog report DATADIR --events FILE'\n", stderr);
+	return print_gathered(text, err);
+}
+
+static int print_report(const struct target *target, const char *data, FILE *events, struct clog_error *err)
+{
+	struct text text = {};
+	text.stream = open_memstream(&text.bytes, &text.size);
+	if (text.stream == NULL)
+		return clog_fail(err, -ENOMEM, "out of memory");
+	const int status = print_parts(target, data, events, &text, err);
+	(void)fclose(text.stream);
+	free(text.bytes);
 	return status;
 }
 
 int clog_report(const struct target *target, int argc, char *argv[], struct clog_error *err)
 {
-	char *text = NULL;
-	size_t size = 0;
+	const char *events_path = NULL;
 	optind = 0;
-	const int found = syntax_next(COMMAND_REPORT, argc, argv);
-	if (found != -1)
-		return clog_refuse_option(found, argv, err);
-	if (optind < argc)
-		return clog_refuse_extra(argv[optind], err);
-	FILE *const stream = open_memstream(&text, &size);
-	if (stream == NULL)
-		return clog_fail(err, -ENOMEM, "out of memory");
-	int status = print_head(err);
-	if (status == CLOG_OK)
-		status = gather(target, stream, err);
-	if (fclose(stream) != 0)
-		status = clog_fail(err, -ENOMEM, "out of memory");
-	if (status == CLOG_OK)
-		status = output_write(text, size, err);
-	free(text);
-	return status == CLOG_OK ? output_flush(err) : status;
+	for (int found; (found = syntax_next(COMMAND_REPORT, argc, argv)) != -1; events_path = optarg)
+		if (found != OPTION_REPORT_EVENTS)
+			return clog_refuse_option(found, argv, err);
+	if (argc - optind > 1)
+		return clog_refuse_extra(argv[optind + 1], err);
+	const char *const data = optind < argc ? argv[optind] : NULL;
+	if (data != NULL && access(data, F_OK) != 0 && errno == ENOENT)
+		return clog_refuse(err, "no such data folder '%s'", data);
+	FILE *const events = events_path != NULL ? fopen(events_path, "re") : NULL;
+	if (events_path != NULL && events == NULL) {
+		clog_error_path(err, -errno, "cannot open %s", events_path);
+		return CLOG_FAILED;
+	}
+	const int status = print_report(target, data, events, err);
+	if (events != NULL)
+		(void)fclose(events);
+	return status;
 }

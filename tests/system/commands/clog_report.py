@@ -1,5 +1,6 @@
 """clog report has what a bug report needs, also without a leader or a server, and no secret and no record."""
 
+import fcntl
 import os
 import pathlib
 import platform
@@ -33,8 +34,8 @@ class Report(AllInterfacesTest):
     def add_member(self, number, *more):
         return super().add_member(number, "--trace", f"http://{self.net}.1:4318/{PRIVATE}", *more)
 
-    def sections(self, *words):
-        text = self.clog(*words, "report").decode()
+    def sections(self, *words, after=()):
+        text = self.clog(*words, "report", *map(str, after)).decode()
         self.assertNotIn(PRIVATE, text)
         return dict(re.findall(r"^##? (.*)\n((?:(?!##? ).*\n)*)", text, re.M))
 
@@ -79,6 +80,43 @@ class Report(AllInterfacesTest):
         with unittest.mock.patch.dict(os.environ, PATH=f"{program.parent}:{os.environ['PATH']}"):
             journal = self.sections("--tls", "none")["this machine's journal"]
         self.assertRegex(journal, "--identifier=clogd.*\ntime=1 event=key_failed key=... log=cfg\n$")
+
+    def test_a_dead_member_is_described_by_its_files(self):
+        folder = pathlib.Path(self.member.folder)
+        self.member.kill()
+        (folder / "clogd.yaml").write_text(f"data: {self.member.data}\ntrace: http://127.0.0.1:4318/{PRIVATE}\n")
+        events = [f"time={number} event=key_failed key={PRIVATE}\n" for number in range(250)]
+        events[100] = f"time=100 event=key_failed text=\"{PRIVATE * 1000} {PRIVATE}\"\n"  # longer than a line may be
+        (folder / "events").write_text("".join(events))
+        before = {path: path.stat().st_mtime_ns for path in pathlib.Path(self.member.data).rglob("*")}
+        with open(self.member.data + "/lock", "rb") as lock:
+            fcntl.flock(lock, fcntl.LOCK_EX)  # as a member that starts does
+            report = self.sections("--server", f"{self.net}.2", after=[self.member.data, "--events", folder / "events"])
+        self.assertIn("n1", report["status"])
+        self.assertRegex(report["events of the file"], r"(?s)^\(50 earlier .*\ntime=50 .*time=249 .* key=...\n\n$")
+        self.assertRegex(report[f"configuration {self.member.data}/../clogd.yaml"], "trace: .*not shown")
+        self.assertRegex(report["data folder " + self.member.data], r"(?s)Avail.* identity\n.* vote\n")
+        self.assertIn(" base\n", report["files of the log"])
+        self.assertEqual(before, {path: path.stat().st_mtime_ns for path in pathlib.Path(self.member.data).rglob("*")})
+
+    def test_the_installed_member_needs_no_argument(self):
+        folder = pathlib.Path(self.member.folder)
+        (folder / "etc/clog").mkdir(parents=True)
+        (folder / "etc/clog/clogd.yaml").write_text(f"data: {self.member.data}\nmode: seven\n")
+        for program in "systemctl", "journalctl":
+            (folder / program).write_text('#!/bin/sh\necho "$*"\n')
+            (folder / program).chmod(0o755)
+        script = f"mount -t overlay -o lowerdir={folder}/etc:/etc none /etc; {clog()} --tls none report"
+        text = self.shell(f"PATH={folder}:$PATH unshare -m sh -c '{script}'").decode()
+        self.assertRegex(text, r"## what the kernel says of clogd\n.*--dmesg")
+        self.assertRegex(text, r"## this machine's service\nshow clogd .*Result")
+        self.assertRegex(text, r"## configuration /etc/clog/clogd.yaml\n.*seven")
+        self.assertRegex(text, rf"(?s)## data folder {self.member.data}\n.* identity\n")
+
+    def test_mistakes_are_refused(self):
+        for words, sentence in (("nowhere", "no such data folder 'nowhere'"), (". more", "unexpected argument 'more'"),
+                                ("--events nothing", "cannot open nothing")):
+            self.assertIn(sentence, self.shell(f"! {clog()} report {words} 2>&1").decode())
 
 
 if __name__ == "__main__":
