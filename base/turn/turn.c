@@ -46,6 +46,7 @@ static struct turn {
 
 static bool is_background(enum turn_kind kind)
 {
+	static_assert(TURN_NEWCOMER == TURN_BULK + 1 && TURN_KINDS == TURN_NEWCOMER + 1, "the background comes last");
 	return kind == TURN_BULK || kind == TURN_NEWCOMER;
 }
 
@@ -109,15 +110,16 @@ static void serve(enum turn_kind kind)
 	}
 }
 
-static void serve_foreground(void)
+/* Serves the kinds from `first` up to `end`. An append takes a dozen turns, and in most of them no task waits. */
+static void serve_kinds(enum turn_kind first, enum turn_kind end)
 {
-	for (enum turn_kind kind = 0; !is_background(kind); kind++)
+	for (enum turn_kind kind = first; turn.count > 0 && kind < end; kind++)
 		serve(kind);
 }
 
 static void on_check(uv_check_t *check)
 {
-	serve_foreground();
+	serve_kinds(0, TURN_BULK);
 }
 
 /* ---- The end of a turn ---- */
@@ -174,7 +176,7 @@ static bool is_ready(enum turn_kind kind)
 static bool refill(int64_t background_ns)
 {
 	int64_t turns = INT64_MAX;
-	for (enum turn_kind kind = 0; kind < TURN_KINDS; kind++) {
+	for (enum turn_kind kind = 0; turn.count > 0 && kind < TURN_KINDS; kind++) {
 		const int64_t debt_ns = MAX(-turn.queues[kind].credit_ns, 0);
 		if (is_ready(kind))
 			turns = MIN(turns, debt_ns / (is_background(kind) ? background_ns : SLICE_NS) + 1);
@@ -193,11 +195,10 @@ static bool refill(int64_t background_ns)
 
 static void on_prepare(uv_prepare_t *prepare)
 {
-	serve_foreground();
+	serve_kinds(0, TURN_BULK);
 	if (turn.yields_ns != 0 && turn.now_ns() >= turn.yields_ns)
 		turn.yields_ns = 0;
-	serve(TURN_BULK);
-	serve(TURN_NEWCOMER);
+	serve_kinds(TURN_BULK, TURN_KINDS);
 	const uint64_t now_ns = turn.now_ns();
 	const uint64_t background_ns = turn.queues[TURN_BULK].used_ns + turn.queues[TURN_NEWCOMER].used_ns;
 	turn.worked_ns += background_ns;

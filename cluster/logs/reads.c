@@ -305,8 +305,8 @@ static void answer(struct cluster *cluster, struct record_read *read, int status
 
 void reads_answer(struct cluster *cluster)
 {
-	uint64_t now_ms = cluster_now(cluster);
 	struct record_read **at = &cluster->logs.waiting_reads;
+	const uint64_t now_ms = *at != NULL ? cluster_now(cluster) : 0;
 	while (*at != NULL) {
 		struct record_read *read = *at;
 		bool waits = read->absent ? may_be_trimmed(cluster) : is_undecided(cluster, read->asked);

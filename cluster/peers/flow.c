@@ -146,7 +146,8 @@ void flow_pump(struct cluster *cluster, struct peer *peer)
 
 void flow_resume(struct cluster *cluster)
 {
-	for (size_t i = 0; cluster_now(cluster) < cluster->peers.pace.catching_ms && i < cluster->peers.count; i++)
+	const uint64_t *const until_ms = &cluster->peers.pace.catching_ms;
+	for (size_t i = 0; *until_ms != 0 && cluster_now(cluster) < *until_ms && i < cluster->peers.count; i++)
 		flow_pump(cluster, &cluster->peers.all[i]);
 }
 
