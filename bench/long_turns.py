@@ -21,7 +21,7 @@ from typing import Any, Callable, Iterator
 
 import crowds
 from crowds import http_request
-from members import mounts, read, shell, until
+from members import MeteredMember, mounts, read, shell, until
 from sites import Row, Site
 
 QUIET_S, QUIET_NS = 0.2, 20_000_000  # The loop is quiet if it uses less processor time than that in such a period.
@@ -357,7 +357,7 @@ def start(site: Site) -> None:
     """A member with the meter, and a key for tokens."""
     shell(f"cd {site.folder}; mkdir jwt; openssl ecparam -name prime256v1 -genkey -out jwt.key\n"
           "openssl pkey -in jwt.key -pubout -out jwt/bench.pem")
-    crowds.start(site, 1, metered=True, more=("--jwt-keys", site.folder + "/jwt"))
+    crowds.start(site, 1, kind=MeteredMember, more=("--jwt-keys", site.folder + "/jwt"))
 
 
 def rows() -> Iterator[Row]:

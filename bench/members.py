@@ -68,11 +68,11 @@ class MeteredMember(Member):
 
 
 @contextlib.contextmanager
-def cluster(count, doors=False, tls=True, net=None, metered=False, spool=False, more=()):
+def cluster(count, doors=False, tls=True, net=None, kind=Member, spool=False, more=()):
     """Gives so many members that vote, the first one leading; more than one talk by TLS. With doors each one has
     network doors, under TLS, at its grpc and http, and a client's certificates are in the folder client. With a net of
     network.delayed the members talk over that link, and so do clients of gRPC. With spool each one has a spool beside
-    its data folder. `more` are further options of clogd."""
+    its data folder. `kind` is their class, and `more` are further options of clogd."""
     with contextlib.ExitStack() as stack:
         authority = stack.enter_context(tempfile.TemporaryDirectory(prefix="clog-bench."))
         loopback = f"127.{random.randint(1, 254)}.{random.randint(0, 254)}"
@@ -98,7 +98,7 @@ def cluster(count, doors=False, tls=True, net=None, metered=False, spool=False, 
                 options += ["--grpc", grpc, "--http", http]
             if doors and "--kafka" in say(os.environ["CLOGD"], "--help"):  # an older build may be measured beside it
                 options += ["--kafka", f"{net}.{number}:{KAFKA_PORT}"]
-            member = (MeteredMember if metered else Member)(f"n{number}", *options, *more)
+            member = kind(f"n{number}", *options, *more)
             member.grpc, member.http = grpc, http
             if spool and "--spool" in say(os.environ["CLOGD"], "--help"):
                 member.options += ("--spool", member.folder + "/spool")
