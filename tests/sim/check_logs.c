@@ -206,10 +206,17 @@ static bool inherits_hole(const struct node *node, uint32_t id, uint64_t offset)
 	const struct node *leader = check_find(node->sim, look_leader(node->cluster));
 	struct log_span record = {.log = id, .offset = offset, .next_offset = offset + 1};
 	const bool installs = node->write != NULL && node->write->kind == JOB_INSTALL;
-	return installs && leader != NULL && node_up(leader) && (schedule_damaged(leader) || waits_outage(leader)) &&
-	       (log_archive_lacks(look_log(leader->cluster), &record) ||
-	        (look_was_refused(node->cluster) &&
-	         (excuses_unreadable(leader) || node->sim->world.now_us < leader->repaired_us + WORLD_SECOND)));
+	if (!installs || leader == NULL || !node_up(leader))
+		return false;
+	const bool has_cause = schedule_damaged(leader) || waits_outage(leader);
+	const bool just_repaired = node->sim->world.now_us < leader->repaired_us + WORLD_SECOND;
+	if (has_cause && log_archive_lacks(look_log(leader->cluster), &record))
+		return true;
+	if (!look_was_refused(node->cluster))
+		return false;
+	/* That repair may have been the last one that it needed. */
+	return has_cause ? excuses_unreadable(leader) || just_repaired
+	                 : just_repaired && leader->whole_us >= leader->repaired_us && leader->repaired_us > 0;
 }
 
 /* Moves a span's beginning past the records that packs have, even if the member holds them for damaged. */
