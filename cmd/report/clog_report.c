@@ -21,7 +21,7 @@
 struct text {
 	FILE *stream;
 	char *bytes;
-	size_t size;
+	size_t size, printed;
 };
 
 struct answer {
@@ -117,8 +117,8 @@ static int print_gathered(struct text *text, struct clog_error *err)
 {
 	if (fflush(text->stream) != 0)
 		return clog_fail(err, -ENOMEM, "out of memory");
-	const int status = output_write(text->bytes, text->size, err);
-	rewind(text->stream);
+	const int status = output_write(text->bytes + text->printed, text->size - text->printed, err);
+	text->printed = text->size;
 	return status == CLOG_OK ? output_flush(err) : status;
 }
 
