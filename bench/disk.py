@@ -1,10 +1,11 @@
 """What reaches the disk for what is appended: three members on a disk of their own, a loop image, whose writes the kernel
 counts. (What it counts of a process is no use: to touch a large page of the page cache counts as writing all of it.)"""
 
+import atexit
 import contextlib
 import errno
+import functools
 import os
-import subprocess
 import tempfile
 import time
 
@@ -15,11 +16,9 @@ IMAGE_SIZE = 16 << 30
 QUIET_S = 0.5
 SECTOR_SIZE = 512
 ZEROS = bytes(4 << 20)
-# The options of mkfs that leave the image written, and the kernel nothing to initialize later. The first set that it
-# accepts is used: assume_storage_prezeroed needs e2fsprogs 1.47.
-MKFS_OPTIONS = {"ext4": (("-E", "nodiscard,assume_storage_prezeroed=1"),
-                         ("-E", "nodiscard,lazy_itable_init=0,lazy_journal_init=0")),
-                "xfs": (("-K",),)}
+# The options of mkfs that leave the image written, and the kernel nothing to initialize later.
+MKFS_OPTIONS = {"ext4": ("-F", "-i", 1 << 18, "-E", "nodiscard,lazy_itable_init=0,lazy_journal_init=0"),
+                "xfs": ("-f", "-K")}
 
 
 def fill_holes(path: str) -> None:
@@ -41,34 +40,33 @@ def fill_holes(path: str) -> None:
         os.posix_fadvise(fd, 0, 0, os.POSIX_FADV_DONTNEED)
 
 
-def make_image(path: str, filesystem: str) -> None:
-    """Every block of it is written. Otherwise a sync would also have to allocate blocks of the image, which slows
-    whichever program comes to them first."""
-    say("truncate", "-s", IMAGE_SIZE, path)
+@functools.cache
+def image() -> str:
+    """The path of the one image of this process. Every block of it is written. Otherwise a sync would also have to
+    allocate blocks of the image, which slows whichever program comes to them first."""
+    handle, path = tempfile.mkstemp(prefix="clog-bench.")
+    atexit.register(os.unlink, path)
+    os.ftruncate(handle, IMAGE_SIZE)
+    os.close(handle)
     fill_holes(path)
-    for options in MKFS_OPTIONS[filesystem]:
-        made = subprocess.run(["mkfs." + filesystem, "-q", *options, path], capture_output=True, text=True, check=False)
-        if made.returncode == 0:
-            break
-    else:
-        raise RuntimeError(f"mkfs.{filesystem} failed: {made.stderr}")
-    fill_holes(path)  # mkfs clears some ranges, such as XFS's journal, by marking them as unwritten
+    return path
 
 
 @contextlib.contextmanager
 def disk_of_its_own(filesystem="ext4"):
-    """Temporary folders lie on it; gives its device."""
-    with tempfile.TemporaryDirectory(prefix="clog-bench.") as folder:
-        mount = folder + "/disk"
-        os.mkdir(mount)
-        make_image(folder + "/image", filesystem)
-        say("mount", "-o", "loop", folder + "/image", mount)
-        before, tempfile.tempdir = tempfile.tempdir, mount
-        try:
-            yield os.path.basename(say("findmnt", "-no", "SOURCE", mount).strip())
-        finally:
-            tempfile.tempdir = before
-            subprocess.run(["umount", mount], check=True)
+    """A new filesystem. Temporary folders lie on it; gives its device. A caller that is on it already stays there."""
+    mount = image() + ".mount"
+    with contextlib.ExitStack() as stack:
+        if not os.path.ismount(mount):
+            os.mkdir(mount)
+            stack.callback(os.rmdir, mount)
+            say("mkfs." + filesystem, "-q", *MKFS_OPTIONS[filesystem], image())
+            fill_holes(image())  # mkfs clears some ranges, such as the journal, by marking them as unwritten
+            say("mount", "-o", "loop", image(), mount)
+            stack.callback(say, "umount", mount)
+            stack.callback(setattr, tempfile, "tempdir", tempfile.tempdir)
+            tempfile.tempdir = mount
+        yield os.path.basename(say("findmnt", "-no", "SOURCE", mount).strip())
 
 
 def written(device):

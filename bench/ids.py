@@ -87,7 +87,7 @@ def new_leader_mb(site: Site) -> float:
 
 
 def rows() -> Iterator[Row]:
-    """Those that change the leader come last."""
+    """Rates, and a full window."""
     bind = functools.partial
     for kind, what in ("grpc", "gRPC"), ("http", "HTTP POST"):
         for count in 1, 64:

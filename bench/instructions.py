@@ -91,7 +91,7 @@ def instructions(table: Any, builds: list[str], scale: float) -> None:
     """Beside another build, it also shows the functions that differ most."""
     appends = int(APPENDS * scale)
     results = [count(build, appends) for build in builds]
-    table.title("what three members do for one append", "clogd", "instructions", "system calls", "readings of the clock")
+    table.title("what three members do for one append", "clogd", "instructions", "system calls", "clock readings")
     for build, (executed, called) in zip(builds, results):
         clock = called["clock_gettime"]  # which is a system call only under valgrind
         table.row(build, *(f"{total / appends:,.0f}" for total in (executed.total(), called.total() - clock, clock)))

@@ -361,7 +361,7 @@ def start(site: Site) -> None:
 
 
 def rows() -> Iterator[Row]:
-    """They share a member, and the keys have one of their own."""
+    """One for each load."""
     bind = functools.partial
     loads: tuple[tuple[str, str, Load], ...] = (
         ("http", "1,000 HTTPS clients connect", bind(logins, "http", 1000)),
@@ -384,7 +384,6 @@ def rows() -> Iterator[Row]:
         ("topics-rules", f"they do so under {RULES} access rules", bind(topics, 50, 9999, RULES)),
         ("scrape", "a scrape sees 10,000 logs", scrape),
         ("keys", "a trim removes a million keys", removing_keys))
-    shared, own = bind(start), bind(start)
     for key, what, load in loads:
-        yield Row(f"turn-{key}", f"the longest turn in ms while {what}", "",
-                  own if key == "keys" else shared, bind(measure, load), None, has_records=False, once=True)
+        yield Row(f"turn-{key}", f"the longest turn in ms while {what}", "", start, bind(measure, load), None,
+                  has_records=False, once=True)

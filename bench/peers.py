@@ -2,6 +2,7 @@
 replica, etcd, and NATS JetStream, which by default does not sync before it answers. Debian's redis-server, etcd and nats-server."""
 
 import contextlib
+import os
 import re
 import socket
 import subprocess
@@ -13,6 +14,8 @@ from members import program, say, until
 
 REDIS_PORT, NATS_PORT, ROUTE_PORT, ETCD_PORT, ETCD_PEER_PORT = 17380, 17390, 17394, 17400, 17404
 SYNCED_APART = 100
+NEWER_NATS = "/opt/clog-tests/nats/usr/sbin/nats-server"  # from dev/deps bench
+NATS_SERVER = NEWER_NATS if os.path.exists(NEWER_NATS) else "nats-server"
 NATS = """server_name: n{number}
 listen: 127.0.0.1:{port}
 jetstream {{ store_dir: "{folder}"{more} }}
@@ -116,7 +119,7 @@ def nats(folder, synced=False):
         with open(data + "/config", "w", encoding="ascii") as file:
             file.write(NATS.format(number=number, port=port + number, folder=data, route=route + number,
                                    routes=routes, more=", sync_interval: always" * synced))
-        commands.append(["nats-server", "-c", data + "/config"])
+        commands.append([NATS_SERVER, "-c", data + "/config"])
     with servers(commands) as peers:
         for number, peer in enumerate(peers):
             peer.address = f"127.0.0.1:{port + number}"
@@ -126,7 +129,7 @@ def nats(folder, synced=False):
 
 def nats_syncs_in_groups():
     """Whether the installed version is a fair peer with sync_interval: always. Older ones sync each record alone."""
-    return tuple(map(int, re.search(r"(\d+)\.(\d+)", say("nats-server", "--version")).groups())) >= (2, 15)
+    return tuple(map(int, re.search(r"(\d+)\.(\d+)", say(NATS_SERVER, "--version")).groups())) >= (2, 15)
 
 
 def stream_leader(port):

@@ -52,7 +52,7 @@ class Site:
 
 
 class Row(NamedTuple):
-    """Neighbours with the same setup share their sites."""
+    """Each row gets new sites, so that it finds nothing that an earlier one has left."""
 
     key: str
     what: str

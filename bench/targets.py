@@ -13,6 +13,7 @@ import statistics
 import subprocess
 import tempfile
 import time
+import types
 from typing import Any, Callable, Iterator
 
 import compression
@@ -36,7 +37,7 @@ import seen
 import spools
 import waiting
 from appends import RECORD_SIZE, Load, make_lines
-from members import cpu_s, next_offset, program, read, say, shell
+from members import cpu_s, next_offset, program, read, say, shell, until
 from rpc import RpcLoad, load_by
 from sites import Row, Site
 
@@ -56,6 +57,9 @@ GOALS = {
     "grpc-1": "≥ 1.15", "grpc-64": "≥ 3.5", "http-64": "≥ 2",
     "bulk-cat": "≥ 0.7",
 }
+# The rows of docs/operate/sizing.md, and with them those of the README.
+HEADLINES = ("ext4-*", "nats-*", "xfs-mount-*",
+             *(f"{kind}-{count}" for kind in ("mount", "grpc", "http") for count in (1, 64)))
 LOSS = 0.05  # A row has lost if it is worse than the other build in every turn, and by this much in the median.
 
 BULK_WRITERS, BULK_SIZE = 16, 64 << 10
@@ -84,10 +88,26 @@ def in_memory(site: Site) -> None:
 
 def on_loop_device(filesystem: str, site: Site) -> None:
     """Redis and all builds share one new filesystem with a journal."""
-    if not peers.answers("redis", peers.REDIS_PORT, RECORD_SIZE, 1, 0.01):
-        site.stack.enter_context(disk.disk_of_its_own(filesystem))
-        site.folder = tempfile.mkdtemp()
+    site.stack.enter_context(disk.disk_of_its_own(filesystem))
+    site.folder = tempfile.mkdtemp()
     beside_redis(site)
+
+
+def beside_nats(site: Site) -> None:
+    """A NATS that syncs and all builds share one new ext4 with a journal."""
+    if not peers.nats_syncs_in_groups():
+        raise ValueError("it needs NATS 2.15 or newer: run dev/deps bench")
+    site.stack.enter_context(disk.disk_of_its_own("ext4"))
+    if not peers.stream_leader(peers.NATS_PORT + peers.SYNCED_APART):
+        site.stack.enter_context(peers.nats(tempfile.mkdtemp(), synced=True))
+    site.start(doors=True)
+
+
+def nats_s(count: int, site: Site) -> float:
+    """At the stream's leader."""
+    port = peers.NATS_PORT + peers.SYNCED_APART
+    leader = types.SimpleNamespace(address=f"127.0.0.1:{port + until(lambda: peers.stream_leader(port))[0]}")
+    return float(load_by("nats", leader, count, site.seconds).rate())
 
 
 def redis_tls_s(count: int, site: Site) -> float:
@@ -115,7 +135,7 @@ def for_bulk(site: Site) -> None:
 
 
 def on_own_disk(site: Site) -> None:
-    """The kernel counts the bytes that the members write, and no others."""
+    """The kernel counts the bytes that the members write, and no others. Builds share it, since they take turns."""
     site.device = site.stack.enter_context(disk.disk_of_its_own())
     for_bulk(site)
 
@@ -289,7 +309,6 @@ def until_seen(follows: bool, site: Site) -> float:
         return statistics.median(seen.measure(site.members[0], wait, int(site.seconds * 50))[1])
 
 
-@functools.cache
 def apart(round_trip_ms: int) -> Callable[[Site], None]:
     """The setup of members with a slow link between them."""
     def setup(site: Site) -> None:
@@ -353,14 +372,18 @@ def rows() -> Iterator[Row]:
                 yield Row(f"{filesystem}-{kind}-{count}", f"{what} on {name}, {count} in flight; Redis there",
                           "records/s", on_it, bind(records_s, kind, count), bind(records_s, "redis", count))
     for kind, what in kinds[:2]:
+        for count in 1, 64:
+            yield Row(f"nats-{kind}-{count}", f"{what} on ext4, {count} in flight; NATS there, always synced",
+                      "records/s", beside_nats, bind(records_s, kind, count), bind(nats_s, count))
+    for kind, what in kinds[:2]:
         yield Row(f"tmpfs-{kind}", f"{what} on tmpfs, 1 in flight; Redis there", "records/s", in_memory,
                   bind(records_s, kind, 1), bind(records_s, "redis", 1))
     ways = ("cat", "`cat` of 1 KiB lines into `lines`", by_cat), ("64k", "16 writers of 64 KiB", by_writers)
-    for key, what, write in ways:  # a cluster for each, which halves the disk space
-        yield Row(f"bulk-{key}", f"{what}; three plain synced copies", "MB/s", bind(for_bulk), write, three_copies)
+    for key, what, write in ways:
+        yield Row(f"bulk-{key}", f"{what}; three plain synced copies", "MB/s", for_bulk, write, three_copies)
     for key, what, write in ways:
         yield Row(f"bytes-{key}", f"bytes to each member's disk for {what}; the records' bytes", "",
-                  bind(on_own_disk), bind(amplification, write), None)
+                  on_own_disk, bind(amplification, write), None)
     yield Row("read-grep", "`grep -c` on `stream`; on a cached plain file", "MB/s", filled,
               lambda site: grep(site, site.path("stream")), lambda site: grep(site, site.text))
     yield Row("read-parts", "`grep -c` on full `parts/` for the second time; on a cached plain file", "MB/s",
@@ -384,7 +407,7 @@ def rows() -> Iterator[Row]:
                   bind(kafka, 1), grpc)
         yield Row(f"kafka-{key}-1000", "the same with 1,000 partitions; with one", "records/s", setup,
                   bind(kafka, PARTITIONS), bind(kafka, 1))
-    yield Row("librdkafka", "librdkafka producing into 1,000 partitions; into one", "records/s", bind(with_topics),
+    yield Row("librdkafka", "librdkafka producing into 1,000 partitions; into one", "records/s", with_topics,
               bind(by_librdkafka, PARTITIONS), bind(by_librdkafka, 1))
     yield from ids.rows()
     yield from packages.rows()
@@ -433,6 +456,14 @@ class Turns:
         self.cpu_s, self.records = 0.0, 0
         self.error = ""
 
+    def attempt(self, step: Callable[[], object]) -> None:
+        """A build that has failed takes no further part."""
+        try:
+            if not self.error:
+                step()
+        except (AssertionError, OSError, ValueError, subprocess.SubprocessError) as error:
+            self.error = str(error) or type(error).__name__
+
     def measure(self) -> None:
         """clog's half of a turn."""
         members = self.site.members
@@ -447,9 +478,13 @@ class Turns:
         """The other half."""
         self.bases.append(self.row.baseline(self.site) if self.row.baseline else 1)
 
+    def ratios(self) -> list[float]:
+        """One for each turn."""
+        return [value / base for value, base in zip(self.values, self.bases)]
+
     def cells(self) -> list[str]:
         """The ratio is the median of the turns' ratios, and the figures beside it are those of the same turn."""
-        ratios = [value / base for value, base in zip(self.values, self.bases)]
+        ratios = self.ratios()
         turn = ratios.index(statistics.median_low(ratios))
         ratio, goal = round(ratios[turn], 2), GOALS.get(self.row.key, "")
         remark, missed = self.remarks[turn]
@@ -479,40 +514,53 @@ def spread(figures: list[float]) -> str:
 
 
 def take_turns(results: list[Turns], turns: int) -> None:
-    """Every other turn goes backwards. A build that fails takes no further part."""
+    """Every other turn goes backwards."""
     steps = [(result, step) for result in results for step in (result.measure, result.baseline)]
     for turn in range(turns):
         for result, step in steps[::-1] if turn % 2 else steps:
-            try:
-                if not result.error:
-                    step()
-            except (AssertionError, OSError, ValueError, subprocess.SubprocessError) as error:
-                result.error = str(error) or type(error).__name__
+            result.attempt(step)
 
 
-def targets(table: Any, wanted: list[Row], builds: list[str], seconds: float, turns: int, scale: float) -> None:
-    """Measures each row on each of these clogd programs."""
-    table.title(f"the median of {turns} turns, with the least and the most", "row", "what; its baseline",
-                "clog / baseline", "ratio", "goal", "CPU µs a record",
-                *["this build / that one"] * (len(builds) > 1))
-    failed = []
+def measure_row(row: Row, builds: list[str], seconds: float, turns: int, scale: float) -> list[Turns]:
+    """On new sites, one for each of these clogd programs."""
     with contextlib.ExitStack() as stack:
-        setup, sites = None, []
-        for row in wanted:
-            if row.setup is not setup:
-                stack.close()
-                setup, sites = row.setup, [Site(build, seconds, scale, stack) for build in builds]
-                for site in sites:
-                    row.setup(site)
-            results = [Turns(row, site) for site in sites]
-            take_turns(results, 1 if row.once else turns)
-            own, *others = results
-            if own.error:
-                failed.append(f"{row.key} failed: {own.error}")
-                continue
-            table.row(f"`{row.key}`", row.what, *own.cells(), *[""] * bool(others))
-            for other in others:  # an old release may lack the feature
-                cells = [f"failed: {other.error}", *[""] * 4] if other.error else [*other.cells(), own.times(other)]
-                table.row(f"`{row.key}`", other.site.clogd, *cells)
+        results = [Turns(row, Site(build, seconds, scale, stack)) for build in builds]
+        for result in results:
+            result.attempt(functools.partial(row.setup, result.site))
+        os.sync()  # what the setup has written, and the last row has deleted
+        take_turns(results, 1 if row.once else turns)
+    return results
+
+
+def print_row(table: Any, results: list[Turns], *more: str) -> None:
+    """A line for this build, and one for each other."""
+    own, *others = results
+    table.row(f"`{own.row.key}`", own.row.what, *own.cells(), *[""] * bool(others), *more)
+    for other in others:  # an old release may lack the feature
+        cells = [f"failed: {other.error}", *[""] * 4] if other.error else [*other.cells(), own.times(other)]
+        table.row(f"`{own.row.key}`", other.site.clogd, *cells, *[""] * len(more))
+
+
+def targets(table: Any, wanted: list[Row], builds: list[str], seconds: float, turns: int, scale: float,
+            run_count: int) -> None:
+    """Measures each row on each of these clogd programs. Every other run takes the rows in reverse order."""
+    columns = ("row", "what; its baseline", "clog / baseline", "ratio", "goal", "CPU µs a record",
+               *["this build / that one"] * (len(builds) > 1))
+    runs: dict[str, list[list[Turns]]] = {row.key: [] for row in wanted}
+    failed = []
+    for run in range(run_count):
+        table.title(f"the median of {turns} turns, with the least and the most", *columns)
+        for row in wanted[::-1] if run % 2 else wanted:
+            results = measure_row(row, builds, seconds, turns, scale)
+            if results[0].error:
+                failed.append(f"{row.key} failed: {results[0].error}")
+            else:
+                runs[row.key].append(results)
+                print_row(table, results)
+    if run_count > 1:
+        table.title(f"the middle one of {run_count} runs", *columns, "each run")
+        for of_row in filter(None, runs.values()):
+            medians = [statistics.median_low(results[0].ratios()) for results in of_row]
+            print_row(table, of_row[medians.index(statistics.median_low(medians))], ", ".join(map(rounded, medians)))
     if failed:
         raise SystemExit("\n".join(failed))

@@ -179,7 +179,7 @@ def crash_s(waiting: int, site: Site) -> float:
 
 
 def rows() -> Iterator[Row]:
-    """Those that change the leader come last."""
+    """For retries, and for due times."""
     bind = functools.partial
     for kind, wait in KINDS.items():
         row = bind(Row, setup=bind(start, kind), has_records=False)
