@@ -2,6 +2,7 @@ python = find_program('python3')
 
 test('tree', python, args: ['-B', files('style.py'), meson.project_source_root()], suite: 'style')
 test('rules', python, args: ['-B', files('test_style.py')], suite: 'style')
+test('changed', python, args: ['-B', files('test_changed.py'), meson.project_build_root()], suite: 'style', timeout: 60)
 test('symbol_rules', python, args: ['-B', files('test_symbols.py')], suite: 'style')
 test('symbols', python, args: ['-B', files('symbols.py'), meson.project_build_root()], depends: [cluster_lib, fs_lib],
   suite: 'style')
