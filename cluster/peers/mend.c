@@ -64,6 +64,8 @@ void mend_needed(struct cluster *cluster, uint64_t entry)
 	log_base(cluster->log, &base);
 	const bool lost = cluster->peers.mend.tries >= MEND_TRIES ||
 	                  (entry == base.entry + 1 && log_base_lost(cluster->log));
+	if (lost && cluster->peers.mend.blocked_ms == 0)
+		cluster->peers.mend.blocked_ms = cluster_now(cluster);
 	if (!lost || !cluster_ready(cluster) || cluster->machine_broken || entry > cluster->applied.entry + 1 ||
 	    scrub_awaits_disk(cluster))
 		return;
@@ -94,6 +96,7 @@ static void forget(struct mend *mend)
 	                      .uncommitted = mend->uncommitted,
 	                      .uncommitted_tries = mend->uncommitted_tries,
 	                      .barrier = mend->barrier,
+	                      .blocked_ms = mend->blocked_ms,
 	                      .base = mend->base};
 }
 
@@ -158,6 +161,20 @@ static void ask(struct cluster *cluster, uint64_t now_ms)
 		peer_send(cluster, id, &message);
 }
 
+static void make_way(struct cluster *cluster, uint64_t now_ms)
+{
+	cluster_check(cluster, core_raise(cluster->core, now_ms, core_term(cluster->core) + 1), "fatal Raft error");
+}
+
+/* A leader can move its base only once it has committed an entry, for which it may need the member that waits. */
+static bool is_blocked(struct cluster *cluster, uint64_t now_ms)
+{
+	struct mend *mend = &cluster->peers.mend;
+	if (!cluster_leads(cluster) || cluster_ready(cluster) || !mend_damaged(cluster))
+		mend->blocked_ms = 0;
+	return mend->blocked_ms != 0 && now_ms >= mend->blocked_ms + MEND_BLOCKED_MS;
+}
+
 void mend_look(struct cluster *cluster)
 {
 	const uint64_t now_ms = cluster_now(cluster);
@@ -169,6 +186,8 @@ void mend_look(struct cluster *cluster)
 		propose_check(cluster, -ENOTRECOVERABLE);
 	mend->needed = 0;
 	mend->barrier = false;
+	if (cluster->failure == 0 && is_blocked(cluster, now_ms))
+		make_way(cluster, now_ms);
 	const size_t count = log_damage(cluster->log, &damage);
 	if (count == 0) {
 		mend->tries = mend->vain = mend->uncommitted_tries = 0;
@@ -192,8 +211,7 @@ void mend_look(struct cluster *cluster)
 	}
 	/* A leader cannot commit what it cannot send to anybody: another one is to lead. */
 	if (uncommitted && cluster_leads(cluster))
-		cluster_check(cluster, core_raise(cluster->core, now_ms, core_term(cluster->core) + 1),
-		              "fatal Raft error");
+		make_way(cluster, now_ms);
 	else
 		ask(cluster, now_ms);
 }

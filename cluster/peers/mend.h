@@ -9,7 +9,7 @@
  * wait for a leader, which neither can become. Only the front of a damaged range needs committed frames.
  *
  * A checkpoint (log/scrub.h) lets a member start despite unreadable entries, and a leader that cannot send an entry
- * moves its base past it. */
+ * moves its base past it. It must have committed an entry for that, so one that cannot makes way for another leader. */
 #ifndef CLOG_CLUSTER_PEERS_MEND_H
 #define CLOG_CLUSTER_PEERS_MEND_H
 
@@ -22,6 +22,7 @@ struct cluster;
 #define FETCH_MS 1000u            /* how long to wait for repair data before asking another member */
 #define MEND_TRIES 8u /* failed repair requests, after which a member that needs the entries stops waiting */
 #define MEND_VAIN 30u /* failed repair requests with all members reachable, after which entries count as lost */
+#define MEND_BLOCKED_MS 8000U /* how long a leader tries to commit without a member that needs such entries */
 
 /* A snapshot from another member that has already deleted entries that are damaged here. It lets a replay skip them,
  * like a checkpoint, and is kept while the damage lasts. Two members' segments may end at different entries. */
@@ -44,6 +45,7 @@ struct mend {
 	bool front;                /* the damage goes on after last_entry */
 	bool uncommitted;          /* the frames that arrived last are not known to be committed on both sides */
 	uint64_t needed;           /* a damaged entry that another member needs, until the next tick; 0: none */
+	uint64_t blocked_ms;       /* since when one is needed of a leader that has yet to commit; 0: none */
 	bool barrier;              /* the next tick proposes an entry, so that a segment can end */
 	const struct log_job *job; /* the running job that writes the fetched frames, or NULL */
 	struct mend_base base;

@@ -160,6 +160,42 @@ static void a_leader_that_lost_what_nobody_else_has_makes_way(void **state)
 	several_expect_equal(&several);
 }
 
+/* Nobody repairs the first member, and the second one does not count for it, as if it were on probation. */
+static bool leave_the_first_to_the_third(struct several *all, size_t from, size_t to, struct message *message)
+{
+	return to == 0 &&
+	       (message->type == MESSAGE_FETCH_RESULT || (from == 1 && message->type == MESSAGE_APPEND_RESULT));
+}
+
+static bool first_leads(struct several *all, void *arg)
+{
+	return cluster_leads(several_cluster(all, 0));
+}
+
+static void a_leader_that_cannot_commit_for_its_damage_makes_way(void **state)
+{
+	struct told transfer = {.command = {.kind = SERVICE_TRANSFER}};
+	several_found_warm(&several, 3);
+	several_isolate(&several, 2, true);
+	assert_int_equal(several_append(&several, 0, "what the third one misses"), 3);
+	several_elect(&several, 1);
+	several_append(&several, 1, "and more");
+	several_pass(&several, 1000);
+	rot(0, "what the third one misses");
+	several.filter = leave_the_first_to_the_third;
+	transfer.command.member = several.nodes[0].id;
+	several_tell(&several, 1, &transfer);
+	several_await(&several, first_leads, NULL, "the damaged member leads");
+	several_isolate(&several, 2, false);
+	several_pass(&several, MEND_TRIES * FETCH_MS);
+	assert_true(cluster_leads(several_cluster(&several, 0)));
+	assert_false(cluster_ready(several_cluster(&several, 0)));
+	several_pass(&several, 2 * MEND_BLOCKED_MS);
+	assert_int_equal(several_lead(&several), 1);
+	assert_int_equal(several_append(&several, 2, "the next one"), 5);
+	member_expect_text(several_member(&several, 2), 3, "what the third one misses");
+}
+
 /* The terms of entries that were damaged when it was opened are known once they are mended. */
 static void a_leader_that_was_mended_gives_a_new_member_its_log(void **state)
 {
@@ -451,6 +487,7 @@ int main(void)
 		several_test(a_member_with_damage_does_not_stand_for_election),
 		several_test(a_leader_finds_what_it_cannot_send_and_has_it_mended),
 		several_test(a_leader_that_lost_what_nobody_else_has_makes_way),
+		several_test(a_leader_that_cannot_commit_for_its_damage_makes_way),
 		several_test(a_leader_that_was_mended_gives_a_new_member_its_log),
 		several_test(damage_of_a_member_alone_is_told_and_stays),
 		several_test(frames_that_were_lost_are_asked_for_again_elsewhere),
