@@ -10,9 +10,7 @@
  *                has --inotify no.
  *     foreign    stat(2) finds a key that is still being created.
  *                cp can refuse a key that changes while another program has it open.
- *                vim's swap files become keys.
- *                mv and install onto `retention` or `delivery` fail with EPERM. Lines from tee or through `exec 3>`
- *                apply one by one there.
+ *                Lines from tee or through `exec 3>` apply to `retention` or `delivery` one by one.
  *                lsof waits at a worker's open `take` until there is a job.
  *                Opening a key asks the leader twice, and `ls -l` asks it for each key.
  *                bash's `read -t 0` on a `follow` misses lines that it has read ahead.

@@ -6,13 +6,8 @@
  * jobs, and a `>` that resets other settings. A warning replaces the user's earlier one of the same kind for that
  * log.
  *
- * The kernel refuses some calls without asking the mount, so these leave no line:
- *
- *     Permission denied        the file's mode, which `ls -l` shows: it is read-only, or --mode excludes the user
- *     Is a directory           logs and readers are folders; use the files in them. Likewise "Not a directory"
- *     File exists              mkdir or `set -C` has found the name
- *     Illegal seek             a seek in `follow`
- *     Read-only file system    a change on a read-only mount */
+ * The kernel refuses some calls without asking the mount, so these leave no line.
+ * docs/reference/mount.md lists them. */
 #ifndef CLOG_FS_REFUSALS_H
 #define CLOG_FS_REFUSALS_H
 

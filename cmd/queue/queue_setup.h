@@ -5,12 +5,7 @@
  * reader that has one is complete and stays as it is, while a second run continues with an unused reader that has none.
  * A second run never sets the retention, because it cannot know who created the log; it only reports a missing one.
  *
- * If a part exists already:
- *   the log                                        keeps its retention. A new reader starts at its first record
- *   the reader, with delivery settings             keeps them, and its `keep`
- *   the reader, without them, at 0 and not in use  is set up
- *   any other reader, such as a Kafka group's      makes the command fail, before it has changed anything
- *   the dead-letter log                            is used, with a warning if it has a retention or is compacted */
+ * docs/reference/clog.md says what happens to each part that exists already. */
 #ifndef CLOG_CMD_QUEUE_QUEUE_SETUP_H
 #define CLOG_CMD_QUEUE_QUEUE_SETUP_H
 

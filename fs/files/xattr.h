@@ -1,15 +1,5 @@
-/* xattr: a record's key, headers, producer's time and flags as extended attributes.
- *
- *   user.clog.key                      the key
- *   user.clog.producer_time            RFC 3339, in UTC
- *   user.clog.null, user.clog.newline  "true"
- *   user.clog.header.NAME              the first header with that name. NAME is percent-encoded as in HTTP
- *   user.clog.header.NAME;2            the second one, and so on
- *   user.clog.header;N                 the Nth header, counted from 1, if its encoded name exceeds 224 bytes
- *   user.clog.header;N;name            that header's name
- *
- * If a header's value is null, its attribute is empty, and has ";null" after its name. Reading an attribute that the
- * record lacks fails with ENODATA. */
+/* xattr: a record's key, headers, producer's time and flags as extended attributes. docs/reference/attributes.md has
+ * their names. */
 #ifndef CLOG_FS_FILES_XATTR_H
 #define CLOG_FS_FILES_XATTR_H
 

@@ -1,30 +1,5 @@
-/* Kafka's error codes, named as in Kafka. docs/reference/errors.md has those with an equivalent in other interfaces,
- * and docs/reference/kafka.md three of consumer groups. These causes exist only in Kafka's protocol.
- *
- * For a batch, which was not appended:
- *
- *   NOT_LEADER_OR_FOLLOWER         this member is not the leader, or the cluster has forgotten the producer
- *   OUT_OF_ORDER_SEQUENCE_NUMBER   an earlier batch is missing. After an error or an election, a code that clients
- *                                  retry comes first, for 5 seconds (PRODUCE_GAP_MS)
- *   DUPLICATE_SEQUENCE_NUMBER      the batch is older than the producer's last five, so it is not appended again
- *   INVALID_PRODUCER_EPOCH         the producer has since used a higher epoch
- *   CORRUPT_MESSAGE                the batch is corrupt
- *   INVALID_RECORD                 one of its records is invalid
- *   INVALID_TIMESTAMP              a time is before 1970 or after 2554
- *
- * For a group:
- *
- *   NOT_COORDINATOR,               the leader has changed or is unknown. A commit in progress may have been stored
- *   COORDINATOR_NOT_AVAILABLE
- *   INVALID_GROUP_ID               the id is empty, or longer than 255 characters as a reader's name
- *   INVALID_COMMIT_OFFSET_SIZE     also if a member is too old for the commit
- *   FENCED_INSTANCE_ID             another process has joined with the same group.instance.id
- *   OFFSET_METADATA_TOO_LARGE,     a limit of groups was exceeded (docs/reference/limits.md)
- *   GROUP_MAX_SIZE_REACHED,
- *   MESSAGE_TOO_LARGE
- *
- * clogd closes the connection if a request is malformed or unauthenticated, or if it refuses a batch with acks=0. A
- * member that is catching up or cannot reach a majority also closes connections, so that clients try another. */
+/* Kafka's error codes, named as in Kafka. docs/reference/kafka.md gives their causes, and docs/reference/errors.md
+ * those with an equivalent in other interfaces. */
 #ifndef CLOG_NET_KAFKA_CODES_H
 #define CLOG_NET_KAFKA_CODES_H
 

@@ -59,7 +59,8 @@ class Access(machines.MachinesTest):
         self.assertEqual(self.machines["n2"].shell("clog acl show"), self.admin("cat policy"))
 
     def token(self):
-        client = "clog --tls authority --token-file ci.token --log orders"
+        # Without the administrator's settings, which name the servers.
+        client = "XDG_CONFIG_HOME=/nowhere clog --server n1,n2,n3 --tls authority --token-file ci.token --log orders"
         checks = iter([lambda: self.assertRegex(self.admin("clog token list"), "ci .*produce"),
                        lambda: self.assert_denied(f"{client} read 0"),
                        lambda: self.assertIn("token", self.admin(f"echo no | {client} append", status=1))])

@@ -71,7 +71,7 @@ class Member(member.MemberTest):
         update = script[script.index("sh -c"):]
         self.member = self.new_member("myhost")
         self.member.start()
-        late = int(self.shell("clog key lock report -- printenv CLOG_FENCE"))
+        late = int(self.shell("mkdir mnt/config; clog --log config key lock report -- printenv CLOG_FENCE"))
         show = "sqlite3 reports.db 'SELECT token FROM report'"
         token = self.shell(f"{script}\n{show}")
         self.assertGreater(int(token), late)
@@ -98,7 +98,7 @@ class Member(member.MemberTest):
         self.assertEqual([unit for unit in units if "\nKillMode=mixed\n" not in unit], [])
 
     def test_the_entry_point_turns_only_a_stop_into_success(self):
-        script, = re.findall(r"```sh\n(.*?)```", text("docs/operate/upgrading.md"), re.S)
+        script, = re.findall(r"```sh\n(.*?)```", text("docs/operate/upgrading-older.md"), re.S)
         self.member = self.new_member("myhost")
         self.member.start()
         self.shell("mkdir mnt/log/readers/r; echo job > mnt/log/append")

@@ -104,6 +104,10 @@ class Names(unittest.TestCase):
         linked = {os.path.normpath("docs/" + link) for link in links}
         self.assertEqual(set(PAGES) - linked, {"README.md", "docs/README.md"})
 
+    def test_the_manual_stays_short(self):
+        """Words are counted as by wc."""
+        self.assertLessEqual(sum(len(text(page).split()) for page in PAGES if page.startswith("docs/")), 100_000)
+
     def test_options_are_those_of_the_programs(self):
         known = {"clogd": listed(CLOGD), "clog": declared()}
         others = options("\n".join(CODE.values())) | known["clogd"] | known["clog"] | FOREIGN

@@ -2,6 +2,9 @@
 
     buffered_check.py FOLDER
 
+Lines are whole, in order and never repeated. None before a successful fsync or close is lost, and every other loss has
+a cause.
+
 FOLDER has the log as dump_log.c writes it, a file CLIENT.history for each logger, and `mounts`. Their lines are JSON,
 with times in ns. A history has a line [FILE, KIND, START, END, RESULT, TEXT] for each call:
 

@@ -2,6 +2,9 @@
 
     spool_check.py FOLDER
 
+Lines are whole, in order, and have their host, file and time. Only a power cut loses any, and only unsynced ones; it
+may tear a file's last line. A repeat needs its event. No call fails while the mount lives.
+
 FOLDER and the histories are laid out as for buffered_check.py. These kinds of calls differ:
 
     open          its TEXT is [MOUNT, NAME, IDENTITY]. Opens with the same identity are of one file, one after another

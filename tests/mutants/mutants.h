@@ -4,7 +4,16 @@
  * simulator has to find most of them, too (tests/sim/hunt.h), but that is a search.
  *
  * To add one, name it in cluster/mutant.h, put MUTANT(NAME) into the code, and write its row. A row's bound is 0 if the
- * simulator meets its situation too rarely, or if the mutant only costs time. */
+ * simulator meets its situation too rarely, or if the mutant only costs time.
+ *
+ * Some changes that look like faults have no mutant, because something else makes them harmless:
+ * - Changing several members at once: libraft refuses that too.
+ * - Sending a former leader's late messages: receivers refuse an older term.
+ * - Taking the appends that follow a held message: that only delays the held one, as the network may, and it is
+ *   validated again before it is used.
+ * - Reporting a commit past the entries sent: libraft limits a follower's commit to the message's last entry.
+ * - Repairing uncommitted damage: frames that fit the chain of checksums on both sides are the original ones. Members
+ *   rely on this (cluster/peers/mend.h). */
 #ifndef CLOG_TESTS_MUTANTS_MUTANTS_H
 #define CLOG_TESTS_MUTANTS_MUTANTS_H
 

@@ -1,3 +1,4 @@
+/* Checks the end of a life: damage is repaired, dead records are deleted, and every member accepts appends. */
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
