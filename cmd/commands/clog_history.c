@@ -139,11 +139,12 @@ static int save_log(struct run *run, struct save *save, const char *name)
 	if (save_run(save, &run->remote, &run->words->place, run->err) != CLOG_OK)
 		return fail_log(run, name);
 	run->is_incomplete = run->is_incomplete || save->has_gap;
-	int status = output_print(run->err, "%s: %" PRIu64 " records saved; the history ends below offset %" PRIu64,
-	                          name, save->count, save->offset);
+	int status = output_print(run->err, "%s: %" PRIu64 " record%s saved; the history ends below offset %" PRIu64,
+	                          name, save->count, save->count == 1 ? "" : "s", save->offset);
 	if (status == CLOG_OK && save->waiting > 0)
-		status = output_print(run->err, ", and %" PRIu64 " newer records wait (--now saves them)",
-		                      save->waiting);
+		status = output_print(run->err, ", and %" PRIu64 " newer %s", save->waiting,
+		                      save->waiting == 1 ? "record waits (--now saves it)"
+		                                         : "records wait (--now saves them)");
 	if (status == CLOG_OK)
 		status = output_write("\n", 1, run->err);
 	return status == CLOG_OK ? output_flush(run->err) : status;

@@ -293,9 +293,7 @@ int clog_status(const struct target *target, int argc, char *argv[], struct clog
 	if (status == CLOG_OK && output_errors_are_for_people())
 		remote_say_withheld(&remote, SERVICE_WITHHELD_MEMBERS);
 	if (status == CLOG_OK && !json && !has_members(&remote))
-		clog_error_set(err, 0,
-		               "this member has not joined a cluster yet; check that the members in its 'join' setting "
-		               "are running and reachable");
+		clog_error_set(err, 0, MEMBERS_TEXT_UNJOINED);
 	else if (status == CLOG_OK && client_backup_warning(remote.clients[0])[0] != '\0')
 		clog_error_set(err, 0, "%s", client_backup_warning(remote.clients[0]));
 	else if (status == CLOG_OK && !json && !output_is_for_people())

@@ -109,11 +109,14 @@ int members_text_list(const struct target *target, bool json, struct clog_error 
 	int status = remote_open(&remote, target, 1, err);
 	if (status != CLOG_OK)
 		return status;
-	status = members_text_write(fetch(&remote), json, err);
+	const struct members_text *const table = fetch(&remote);
+	status = members_text_write(table, json, err);
 	if (status == CLOG_OK)
 		status = output_flush(err);
 	if (status == CLOG_OK && output_errors_are_for_people())
 		remote_say_withheld(&remote, SERVICE_WITHHELD_MEMBERS);
+	if (status == CLOG_OK && output_errors_are_for_people() && table->count == 0)
+		clog_error_set(err, 0, MEMBERS_TEXT_UNJOINED);
 	remote_close(&remote);
 	return status;
 }

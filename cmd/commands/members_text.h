@@ -18,6 +18,11 @@ struct members_text {
 	size_t count;
 };
 
+/* For a list without members. */
+#define MEMBERS_TEXT_UNJOINED                                                                                          \
+	"this member has not joined a cluster yet; check that the members in its 'join' setting are running and "      \
+	"reachable"
+
 /* Print the members, a line for each, as JSON or behind a line of titles. The first two do not flush the output. */
 int members_text_write(const struct members_text *table, bool json, struct clog_error *err);
 int members_text_print(struct remote *remote, struct clog_error *err);

@@ -4,6 +4,7 @@
 #include "base/error/error.h"
 #include "client/client.h"
 #include "cmd/tool/clog.h"
+#include "cmd/tool/output.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -84,12 +85,15 @@ int remote_fail(const struct remote *remote, int status, const char *what, struc
 
 void remote_warn_of_cut(const struct service_log *log, bool kept, uint64_t since_ns, uint64_t offset)
 {
+	const char *const trimmed = output_errors_are_for_people()
+	                                    ? "trimmed; 'clog read --history PLACE' also shows the saved ones"
+	                                    : "trimmed";
 	if (service_log_may_lack(log, kept, since_ns, offset))
 		fprintf(stderr,
 		        "clog: the range may be incomplete: the records of '%s' before offset %" PRIu64 " were %s\n",
 		        log->name, kept ? service_log_start(log) : log->first_offset,
 		        !kept && log->compacted > 0 ? "compacted; 'clog read --kept' also shows those that remain"
-		                                    : "trimmed");
+		                                    : trimmed);
 }
 
 int remote_explain_as(struct remote *remote, const struct service_command *command, int status, const char *what,

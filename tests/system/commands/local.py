@@ -96,6 +96,13 @@ class Local(member.MemberTest):
             members = list(map(json.loads, self.clog("--tls", "admin", "member", "list", "--json").splitlines()))
             self.assertLessEqual({one["lag"] for one in members if one["state"] == "leader"}, {0}, members)
 
+    def test_an_empty_list_of_members_is_explained_to_people(self):
+        self.clogd("--data", "d", "--name", "n2", "--peer", "127.0.0.1:7402", "--join", "127.0.0.1:7401")
+        for terminal, count in ("1", 1), ("0", 0):
+            done = subprocess.run(["clog", "member", "list"], env=self.environment | {"CLOG_TERMINAL": terminal},
+                                  capture_output=True, text=True, timeout=60, check=True)
+            self.assertEqual(done.stderr.count("has not joined a cluster yet"), count, done.stderr)
+
     def test_a_member_without_grpc_answers_by_the_callers_user_and_over_a_hand_over(self):
         daemon = self.clogd("--data", "d", "--name", "n1", "--allow-other", "--owner", "0:4242", "--mode", "660")
         self.assertEqual(self.clog("append", feed="one\n"), "0\n")  # it waits for the start

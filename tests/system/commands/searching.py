@@ -245,6 +245,8 @@ class Meanwhile(SearchTest):
             self.assertEqual(self.warns(f"{start} --until {times[1]}", cut), [])
             self.assertEqual(self.words(f"{start} --since {times[3]}"), ["3"])
             self.assertEqual(self.words(f"{start} --until {times[3]}"), ["2"])
+        hint = self.shell(f"CLOG_TERMINAL=1 {clog()} --server {ADDRESS} read web --since {times[0]} 2>&1")
+        self.assertIn(b"were trimmed; 'clog read --history PLACE'", hint)
         self.warns(f"reader create web/r --since {times[0]}", cut)
         self.clog("reader", "remove", "web/r")
         self.put("web", b"4\n", "first")

@@ -74,7 +74,7 @@ class Files(HistoryTest):
         self.member.start()
         self.assertEqual(self.save("log"), "log: 6 records saved; the history ends below offset 6\n", "its day is over")
         self.put(6, 7, "log")
-        self.assertIn("1 newer records wait", self.save("log"))
+        self.assertIn("1 newer record waits", self.save("log"))
         self.save("log --now")
         today = stamp(today_ns)[:10]
         self.assertEqual([re.findall(r"\.([\d-]+)T", path) for path in self.files("log")],
@@ -119,7 +119,7 @@ class Logs(HistoryTest):
                          ["orders", "orders@1", "web1", "web2", "-x"])
         self.assertEqual(sorted(os.listdir(self.old)), ["-x", "orders", "orders@1", "web1", "web2"])
         self.assertEqual(os.listdir(self.member.path("other/readers")), [])
-        self.assertIn("other: 1 records", self.save("--now typo other", status=1,
+        self.assertIn("other: 1 record ", self.save("--now typo other", status=1,
                                                     warns="no such log 'typo'" + INCOMPLETE))
         self.save("--now new* log", warns="no log matches 'new\\*'")
         self.assertEqual(self.plain("log"), b"log\n")
