@@ -2,7 +2,7 @@
 # The steps of dev/soak. It notes each one's time, and which have passed, so that a run can resume.
 # shellcheck source=dev/total.sh
 . dev/total.sh
-resumes='' stage='' step_count=0 step_times=()
+resumes='' stage='' step_count=0 step_times=() processors=$(nproc) step_running=0
 results=$output.steps # a file for each step of this run: its result, the tests that passed and failed, its seconds, its name
 mkdir "$results"
 
@@ -46,7 +46,8 @@ step() {
 # step_beside TITLE COMMAND...: a step that uses one processor. As many run at once as there are processors.
 step_beside() {
   step_begin "$1"
-  while [ "$(jobs -pr | wc -l)" -ge "$(nproc)" ]; do wait -n; done
+  # It counts them itself, because bash 5.2 cannot run the trap for Ctrl-C while it parses a command substitution.
+  ((++step_running <= processors)) || wait -n
   (
     trap 'exit 130' INT # a script's & would have it ignore Ctrl-C
     step_run "$@"
@@ -56,7 +57,7 @@ step_beside() {
 # steps_stage NAME: calls stage_NAME, and waits for its steps.
 steps_stage() {
   local begin=$SECONDS
-  stage=$1
+  stage=$1 step_running=0
   "stage_$1"
   wait
   step_times+=("$1 $((SECONDS - begin)) s")
