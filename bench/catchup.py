@@ -1,5 +1,6 @@
 """A member that comes back far behind: how long it takes, what it does to those who append, and what memory it takes.
 
+The leader cannot split a frame, so appends wait behind a large one.
 On a virtual machine's disk the host's pauses decide the p99, so put TMPDIR on tmpfs there.
 """
 

@@ -1,4 +1,7 @@
-"""What compression saves and costs, with made-up lines of a web server's and an application's logs."""
+"""What compression saves and costs, with made-up lines of a web server's and an application's logs.
+
+All three members compress the same segment at the same moment, here on the same processors, which slows appends.
+"""
 
 import contextlib
 import functools

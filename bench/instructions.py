@@ -1,7 +1,8 @@
 """Counts what the members execute for one append through the mount, with valgrind's callgrind.
 
-Unlike a time, a count shows a change of one percent on a busy machine. It leaves out the kernel's work, so system calls
-and readings of the clock are counted, too. The data lie on tmpfs, as in the row tmpfs-mount.
+Unlike a time, a count shows a small change, and the functions that cause it. It includes the work of timers, so compare
+builds within one run. It leaves out the kernel's work, so system calls and readings of the clock are counted, too. The
+data lie on tmpfs, as in the row tmpfs-mount.
 """
 
 import collections

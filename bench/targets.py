@@ -268,7 +268,8 @@ def kafka_produce(partitions: int, site: Site) -> float:
 
 
 def by_librdkafka(partitions: int, site: Site) -> float:
-    """By a real client, which shares the processors with the members."""
+    """By a real client, which shares the processors with the members. Many partitions slow it down, because it sends a
+    request for each, with only five in flight."""
     leader, topic = site.members[0], "log" if partitions == 1 else "many"
     return float(say(program("librdkafka"), leader.kafka, leader.client, topic, partitions, RECORD_SIZE,
                      site.seconds).split()[0])
@@ -290,7 +291,7 @@ def with_records(site: Site) -> None:
 
 
 def kafka_consume(partitions: int, site: Site) -> float:
-    """From the beginning."""
+    """From the beginning. The records of many partitions lie scattered in the store, as those of interleaved logs."""
     leader = site.members[0]
     return float(say(program("rpc"), "fetch", leader.kafka, leader.client, CONSUMED, partitions).split()[1])
 

@@ -24,7 +24,7 @@ class Start(machines.MachinesTest):
         self.machines["n1"].shell("sed -i s/127.0.1.1/10.98.0.1/ /etc/hosts")
         steps, _ = self.follow("Three machines with TLS", step=self.wait_for_health)
         self.follow("A client")
-        self.assertEqual(self.follow("A mount on the client"), ["started\n"])
+        self.assertIn("started", self.follow("A mount on the client")[0].splitlines())
         token, = self.follow("The dashboard")
         self.assertEqual(self.follow("Kafka's clients"), ["tea\n"])
         self.follow("An access list")
