@@ -64,17 +64,24 @@ static int advance_mark(struct log_disk *disk, struct log_segment *segment, cons
 	                                 .end = mark->end,
 	                                 .damaged = mark->damaged,
 	                                 .history = segment->history};
-	if (mark->position == whole.position && mark->intent.entry == 0 && !mark->near && !mark->flawed)
+	if (mark->position == whole.position && mark->intent.entry == 0 && !mark->near)
 		return 0;
 	const int rc = store_write_mark(disk, segment->handle, &segment->mark, &whole);
 	return rc == 0 ? disk->sync(disk, segment->handle) : rc;
+}
+
+/* The mark may have changed since it was read. So if its slot is the only valid one, it goes into the other. */
+static int write_again(struct log_disk *disk, struct log_segment *segment, const struct store_mark *mark)
+{
+	return mark->flawed ? store_write_mark(disk, segment->handle, &segment->mark, mark)
+	                    : store_settle_mark(disk, segment->handle, &segment->mark, mark);
 }
 
 int settle_end(struct log_disk *disk, struct log_segment *segment, const struct store_mark *mark, bool lost,
                bool near_lost)
 {
 	int rc = lost ? store_replace_page(disk, segment->handle, &segment->base, mark, &segment->mark)
-	              : store_settle_mark(disk, segment->handle, &segment->mark, mark);
+	              : write_again(disk, segment, mark);
 	/* Sync the mark first: the wipe may destroy evidence of a loss, or the stop marker the old mark needs. */
 	if (rc == 0 && (mark->end != STORE_OPEN || near_lost))
 		rc = disk->sync(disk, segment->handle);

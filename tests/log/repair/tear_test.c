@@ -12,6 +12,7 @@
 
 #include "log/state.h"
 #include "tests/log/fixture/damage.h"
+#include "tests/log/fixture/outcomes.h"
 #include "tests/log/fixture/subject.h"
 
 #define SEGMENT_SIZE (32U << 10)
@@ -238,6 +239,33 @@ static void garbage_is_proven_even_if_the_intent_is_damaged_too(void **state)
 	memory_disk_destroy(copy);
 }
 
+static int opens(struct memory_disk *copy, void *arg, struct clog_error *err)
+{
+	const struct log_options options = {
+		.disk = memory_disk_door(copy), .path = "log", .segment_size = SEGMENT_SIZE};
+	struct log *log;
+	const int rc = log_open(&log, &options, err);
+	if (rc == 0)
+		log_close(log);
+	return rc;
+}
+
+static void a_start_that_notes_damage_spares_the_last_valid_slot(void **state)
+{
+	struct outcomes outcomes = {.judge = opens};
+	dice_init(&outcomes.dice, dice_seed("tear"));
+	write_round(1, 5, 1);
+	write_round(1, 300, 1);
+	struct memory_disk *copy = with_garbage(last.begin, FRAME_HEADER_SIZE);
+	flip_bit(copy, 8 * (STORE_MARK + log_last_segment(log_under_test)->mark.generation % 2 * LOG_CELL_SLOT_SIZE));
+	memory_disk_watch(copy, outcomes_watch, &outcomes);
+	assert_int_equal(opens(copy, NULL, NULL), 0);
+	assert_true(outcomes.states > 0);
+	assert_int_equal(outcomes.failures, 0);
+	outcomes_finish(&outcomes);
+	memory_disk_destroy(copy);
+}
+
 static void a_start_moves_the_mark_over_the_frames_that_it_keeps(void **state)
 {
 	write_round(1, 5, 1);
@@ -351,6 +379,7 @@ int main(void)
 		TEST(a_write_of_which_nothing_is_left_is_reported),
 		TEST(damage_beside_the_last_write_proves_that_it_is_no_tear),
 		TEST(garbage_is_proven_even_if_the_intent_is_damaged_too),
+		TEST(a_start_that_notes_damage_spares_the_last_valid_slot),
 		TEST(a_start_moves_the_mark_over_the_frames_that_it_keeps),
 		TEST(a_store_stays_blank_after_a_tear),
 		TEST(and_after_a_cut),
