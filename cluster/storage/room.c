@@ -126,8 +126,21 @@ int room_for_copy(const struct cluster *cluster, bool moves)
 	return majority_has(cluster, moves ? LOG_HEADROOM_MOVES : LOG_HEADROOM_COPIES, last) ? 0 : -ENOSPC;
 }
 
+/* Whether the reserve has been too small for moves for half a deadline. A shorter lack is normal: each overflow store
+ * that moves fill comes back only when reclaim has freed their originals. */
+static bool stays_drained(struct cluster *cluster)
+{
+	uint64_t *const until_ms = &cluster->storage.drained_ms;
+	if (has_headroom(cluster, LOG_HEADROOM_MOVES))
+		*until_ms = 0;
+	else if (*until_ms == 0)
+		*until_ms = cluster_now(cluster) + cluster->deadline_ms / 2;
+	return *until_ms != 0 && cluster_now(cluster) >= *until_ms;
+}
+
 int room_admit_copy(struct cluster *cluster, uint32_t size, bool moves)
 {
+	const bool drained = stays_drained(cluster);
 	if (!members_full(cluster) && room_for_records(cluster, size))
 		return 0;
 	int rc = MUTANT(COPIES_WAIT) ? -ENOSPC : room_for_copy(cluster, moves);
@@ -139,7 +152,7 @@ int room_admit_copy(struct cluster *cluster, uint32_t size, bool moves)
 	 * disks are full, one with a larger reserve can still make the move that frees them. */
 	if (rc == -ENOSPC && !members_full(cluster) && !cluster_alone(cluster))
 		members_hand_over(cluster);
-	else if (rc == -ENOSPC && moves && !has_headroom(cluster, LOG_HEADROOM_MOVES))
+	else if (rc == -ENOSPC && moves && drained)
 		members_hand_over_by_headroom(cluster, LOG_HEADROOM_MOVES);
 	return rc;
 }

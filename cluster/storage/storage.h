@@ -151,6 +151,7 @@ struct storage {
 	uint64_t copy_entry;   /* the last entry of copied records that this leader admitted to a full disk */
 	uint64_t removed_size; /* bytes of key removals admitted since the disks last accepted other records */
 	uint64_t removal_ms;   /* until when key removals wait for disk space; 0: they are not waiting */
+	uint64_t drained_ms;   /* when a leader that still lacks the reserve for moves hands over; 0: it has it */
 };
 
 /* ---- room.c ---- */

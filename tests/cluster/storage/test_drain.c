@@ -225,6 +225,12 @@ static void a_leader_whose_reserve_is_too_small_for_dead_letters_hands_over(void
 	limit_disks(true);
 	several_open(&several, leader);
 	several_elect(&several, leader);
+	/* Not at once: a reserve that moves have used up comes back, and an election would interrupt them. */
+	for (unsigned waited_ms = 0; waited_ms < CLUSTER_DEADLINE_MS / 2; waited_ms += 20) {
+		work(&team);
+		assert_int_equal(several_lead(&several), leader);
+		several_pass(&several, 20);
+	}
 	drain(&team, NULL);
 	assert_int_not_equal(several_lead(&several), leader);
 	assert_int_equal(place_of(team.reader), log_of(jobs).next_offset);
