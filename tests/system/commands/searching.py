@@ -120,13 +120,17 @@ class Merging(SearchTest):
         """With so many logs, a record of 400 kB is larger than a log's buffer."""
         dice, logs, expected = random.Random(110), [f"l{number}" for number in range(150)], []
         self.clog("compression", "on")
-        self.create(*logs)
+        self.create("filler", *logs)
         for turn in range(1200):
             log = logs[turn] if turn < len(logs) else dice.choice(logs[:dice.choice((3, 150))])
             size, count = dice.choices(((10, 1), (100, 400), (3, 5000), (400_000, 2)), (20, 8, 1, 1))[0]
             lines = [b"%d.%d %s\n" % (turn, n, b"x" * dice.randint(size // 2, size)) for n in range(count)]
             self.put(log, b"".join(lines))
             expected += lines
+        # The newest four sealed segments are not archived.
+        segment_size = int(os.environ.get(member.SEGMENT_VARIABLE, 64)) << 20
+        for _ in range(sum(map(len, expected)), 6 * segment_size, 1_000_000):
+            self.put("filler", b"x" * 1_000_000, "append")
         until(lambda: glob.glob(self.member.data + "/**/*.pack", recursive=True), 60, "records are archived")
         self.assert_same(self.clog("read", "--merge", "l*", "0.."), b"".join(expected), "the merge")
         for count in 1, 777, 100_000:
