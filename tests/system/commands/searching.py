@@ -328,7 +328,7 @@ class Labels(SearchTest):
         label = b"2026-12-18T09:00:00.123456Z log a%20b%0A%1B%5B31m%C2%A0 %2D "
         plain = (label + rb"x\u000d2026 db db1 a \u001b[2J\u202e\xff" + b"\n" + label + b"fake\n" +
                  b"2026-12-18T09:00:00.123456Z log " + b"h" * 255 + b"... - y\n")
-        self.assertEqual(self.labelled(), plain)
+        self.assertEqual([self.labelled(), self.labelled(CLOG_TERMINAL="1")], [plain] * 2, "no colours in a pipe")
         plain = plain.replace(b"\n", b"\r\n")
         self.assertEqual(re.subn(rb"\x1b\[(?:2|3\d)m([^\x1b ]+)\x1b\[0m", rb"\1", self.on_a_terminal()), (plain, 12))
         self.assertEqual([self.on_a_terminal(NO_COLOR="1"), self.on_a_terminal(TERM="dumb")], [plain] * 2)

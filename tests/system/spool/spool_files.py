@@ -200,6 +200,8 @@ class Rights(SpoolTest):
         os.chown(self.at("shared"), ALICE.uid, -1)
         self.assertEqual(ALICE.outcomes([(add, self.at("shared"), b"1\n")]), [0])
         self.await_stream(b"1\n")
+        self.clog("status")
+        self.assertEqual(self.complaint, "", "cron would mail it, although all is well")
         self.shell(f"echo 'p, user:{BOB.uid}, *, produce' > mnt/acl")
         self.assertEqual(ALICE.outcomes([(add, self.at("shared"), b"x\n"), (add, self.at("new"), b"x\n")]),
                          [errno.EACCES] * 2)
