@@ -128,8 +128,10 @@ class Checker(Findings):
         return any(since <= end and until >= start for since, until in self.times[mount, kind])
 
     def check_failure(self, file, kind, end, result):
-        """No call fails because of the cluster. But a new member may not know the log yet."""
-        if result == "ENOENT" and (kind in ROTATIONS or kind == "open" and file.start < self.first_open[file.mount]):
+        """No call fails because of the cluster. But a new member may not know the log yet, and says EHOSTUNREACH if it
+        knows that it is behind."""
+        is_new = kind == "open" and file.start < self.first_open[file.mount]
+        if result == "ENOENT" and kind in ROTATIONS or result in ("ENOENT", "EHOSTUNREACH") and is_new:
             return
         cause = "cut" if kind == "append_write" and self.times[file.mount, "passthrough"] else "down"
         if not self.happened(file.mount, cause, file.start, end):

@@ -170,8 +170,13 @@ class Promises(unittest.TestCase):
                 self.mounts = mounts
                 self.call(kind, "EIO", LATER)
                 self.assert_found(*kinds)
-        self.calls.append(("3.1", "open", LATER, LATER, "ENOENT", ["n3", "a.log", "3/0"]))
-        self.assert_found("failed")
+
+    def test_only_a_new_member_may_not_know_the_log(self):
+        for result in "ENOENT", "EHOSTUNREACH":
+            for time, kinds in (OPENED - 1, []), (LATER, ["failed"]):
+                self.setUp()
+                self.calls.append(("3.1", "open", time, time, result, ["n3", "a.log", "3/0"]))
+                self.assert_found(*kinds)
 
     def test_a_write_with_passthrough_fails_only_without_power(self):
         for cause, kinds in ((DOWN, ["failed"]), (CUT, [])):
