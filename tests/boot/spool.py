@@ -28,6 +28,7 @@ class Spool(Container):
         get() { curl -fsS -m $patience_s "http://127.0.0.1/$((++count))"; }
         during() { "$@" & get; while [ -e /proc/$! ]; do get; done; wait $!; get; }
         has_all() { seq -f /%g $count | cmp -s - /mnt/clog/web/stream; }
+        has_each() { cmp -s <(seq -f /%g $count) <(sort -V /mnt/clog/web/stream); }
         crash() { kill -9 "$(property $unit MainPID)"; await renewed $unit "$1"; }
         passes_through() { [[ $(head -n 1 /mnt/clog/status/spool) == 'spool: '*passthrough* ]] &&
           fails grep 'as requests' /mnt/clog/status/spool; }
@@ -72,12 +73,13 @@ class Spool(Container):
             fails mounted /mnt/clog
             grep -rqx /$count /var/spool/clog
             during systemctl start $unit
+            await has_all
             worker=$(pgrep -f 'nginx: worker')
             during systemctl reload nginx
             during await fails test -e /proc/$worker
             kept nginx $second
             systemctl stop nginx
-            await has_all
+            await has_each  # for 100 ms both workers took requests, and each had a file of its own
             quiet""")
 
     def test_every_line_arrives_once_through_a_reload_a_restart_a_crash_and_a_stop(self):
