@@ -14,6 +14,7 @@ struct call {
 	int (*program)(int argc, char *argv[]);
 	int argc;
 	char **argv;
+	sigset_t blocked; /* the process's signal mask at its start */
 };
 
 void init_die(int number)
@@ -36,6 +37,8 @@ static void catch_signals(void)
 static void *run(void *arg)
 {
 	const struct call *const call = arg;
+	/* Not by an attribute of the thread, which AddressSanitizer overrides. */
+	pthread_sigmask(SIG_SETMASK, &call->blocked, NULL);
 	exit(call->program(call->argc, call->argv));
 }
 
@@ -48,23 +51,22 @@ static void reap_for_ever(void)
 
 int init_run(int (*program)(int argc, char *argv[]), int argc, char *argv[])
 {
-	struct call call = {program, argc, argv};
+	struct call call = {.program = program, .argc = argc, .argv = argv};
 	pthread_attr_t attributes;
 	pthread_t thread;
-	sigset_t all, before;
+	sigset_t all;
 	if (getpid() != 1)
 		return program(argc, argv);
 	catch_signals();
 	/* Only the program's thread receives signals. */
 	sigfillset(&all);
-	pthread_sigmask(SIG_BLOCK, &all, &before);
+	pthread_sigmask(SIG_BLOCK, &all, &call.blocked);
 	pthread_attr_init(&attributes);
 	pthread_attr_setstacksize(&attributes, STACK_SIZE);
-	pthread_attr_setsigmask_np(&attributes, &before);
 	const int error = pthread_create(&thread, &attributes, run, &call);
 	pthread_attr_destroy(&attributes);
 	if (error == 0)
 		reap_for_ever();
-	pthread_sigmask(SIG_SETMASK, &before, NULL);
+	pthread_sigmask(SIG_SETMASK, &call.blocked, NULL);
 	return program(argc, argv);
 }
