@@ -17,18 +17,20 @@ systemctl enable --now $unit
 
 
 class Spool(Container):
-    """nginx logs the numbered paths of its requests, without a buffer."""
+    """nginx logs the numbered paths of its requests and its worker's pid, without a buffer."""
 
     NGINX = """user nobody nogroup; pid /run/nginx.pid; error_log stderr; events {}
-        http { log_format path $uri; access_log /mnt/clog/web/spool/access.log path;
+        http { log_format path '$uri $pid'; access_log /mnt/clog/web/spool/access.log path;
                server { listen 80; return 204; } }"""
     DROP_IN = "/etc/systemd/system/nginx.service.d/after-clog.conf"
     FUNCTIONS = """
         count=0
         get() { curl -fsS -m $patience_s "http://127.0.0.1/$((++count))"; }
         during() { "$@" & get; while [ -e /proc/$! ]; do get; done; wait $!; get; }
-        has_all() { seq -f /%g $count | cmp -s - /mnt/clog/web/stream; }
-        has_each() { cmp -s <(seq -f /%g $count) <(sort -V /mnt/clog/web/stream); }
+        paths() { cut -d ' ' -f 1 /mnt/clog/web/stream; }
+        has_all() { cmp -s <(seq -f /%g $count) <(paths); }
+        has_each() { cmp -s <(seq -f /%g $count) <(paths | sort -V); }
+        has_order() { grep "$@" /mnt/clog/web/stream | sort -cV; }
         crash() { kill -9 "$(property $unit MainPID)"; await renewed $unit "$1"; }
         passes_through() { [[ $(head -n 1 /mnt/clog/status/spool) == 'spool: '*passthrough* ]] &&
           fails grep 'as requests' /mnt/clog/status/spool; }
@@ -71,7 +73,7 @@ class Spool(Container):
             second=$(property nginx InvocationID)
             during systemctl stop $unit
             fails mounted /mnt/clog
-            grep -rqx /$count /var/spool/clog
+            grep -rq "^/$count " /var/spool/clog
             during systemctl start $unit
             await has_all
             worker=$(pgrep -f 'nginx: worker')
@@ -80,6 +82,8 @@ class Spool(Container):
             kept nginx $second
             systemctl stop nginx
             await has_each  # for 100 ms both workers took requests, and each had a file of its own
+            has_order " $worker$"
+            has_order -v " $worker$"
             quiet""")
 
     def test_every_line_arrives_once_through_a_reload_a_restart_a_crash_and_a_stop(self):
