@@ -72,6 +72,8 @@ class CopiedDisk(ClusterTest):
 
     def test_a_copy_that_runs_beside_the_original_is_kept_out(self):
         original = self.members[1]
+        # Each leader hears the original. A member that had not yet would admit the copy, since that came first.
+        self.let_lead(self.members[2])
         self.append(original, b"0\n")
         twin = self.new_member("n2", "--peer", self.address(4))
         until(lambda: os.path.exists(original.data + "/log/prepared.store"), 30, "no file is being renamed")
