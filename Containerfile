@@ -7,7 +7,7 @@ FROM debian:12-slim
 # dev/version --write keeps the version equal to that of meson.build.
 LABEL org.opencontainers.image.title="clog" \
       org.opencontainers.image.description="A replicated commit log that is used as files" \
-      org.opencontainers.image.version="0.8.0" \
+      org.opencontainers.image.version="0.9.0" \
       org.opencontainers.image.licenses="Apache-2.0"
 COPY --from=build /package /package
 # The package's user, with the id that the Kubernetes objects name. A new volume at /var/lib/clog inherits the folder's owner.

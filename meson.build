@@ -1,5 +1,5 @@
 project('clog', 'c',
-  version: '0.8.0',
+  version: '0.9.0',
   license: 'Apache-2.0',
   meson_version: '>=1.0.1',
   # Meson's own libdir would be lib64 where dpkg-dev is missing, and Debian's loader does not look there.

@@ -10,4 +10,4 @@ components:
   # - mount      # mounts the logs on each member's node; privileged
   # - jwt        # accepts tokens of service accounts or another issuer
 # images:
-#   - {name: clog, newName: images.example.com/clog, newTag: 0.8.0}
+#   - {name: clog, newName: images.example.com/clog, newTag: 0.9.0}

@@ -37,7 +37,7 @@ spec:
             matchLabels: {app.kubernetes.io/name: clog, app.kubernetes.io/instance: clog}
       containers:
         - name: clogd
-          image: clog:0.8.0
+          image: clog:0.9.0
           command: [clogd]
           args:
             - --data=/var/lib/clog/data

@@ -24,7 +24,7 @@ spec:
             seccompProfile: {type: RuntimeDefault}
           containers:
             - name: backup
-              image: clog:0.8.0
+              image: clog:0.9.0
               command: [clog, backup, /backup/clog, --server=clog:8400, --tls=/etc/clog/tls]
               securityContext:
                 allowPrivilegeEscalation: false

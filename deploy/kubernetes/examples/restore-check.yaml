@@ -20,7 +20,7 @@ spec:
         seccompProfile: {type: RuntimeDefault}
       containers:
         - name: restore
-          image: clog:0.8.0
+          image: clog:0.9.0
           command: [clog, restore, /backup/clog, /var/lib/clog/data, --name=clog-0, --cluster=clog]
           securityContext:
             allowPrivilegeEscalation: false

@@ -16,14 +16,14 @@ spec:
     # Kubernetes cannot delete a pod whose volume has a dead mount, which the sidecar leaves if it is killed.
     # This container is listed first, so it stops last, and removes that mount.
     - name: unmount
-      image: clog:0.8.0
+      image: clog:0.9.0
       restartPolicy: Always
       command: [sh, -c, "trap 'umount --lazy --no-canonicalize --quiet /shared/log; exit 0' TERM; sleep infinity & wait"]
       securityContext: {runAsUser: 0, privileged: true}
       volumeMounts:
         - {name: shared, mountPath: /shared, mountPropagation: Bidirectional}
     - name: clog
-      image: clog:0.8.0
+      image: clog:0.9.0
       restartPolicy: Always
       # With mode 666 the application may append and read under any user id. Only this pod sees the mount.
       # The guard would make the folder immutable, so that Kubernetes could not remove the volume.

@@ -21,7 +21,7 @@ spec:
         seccompProfile: {type: RuntimeDefault}
       containers:
         - name: hello
-          image: clog:0.8.0
+          image: clog:0.9.0
           command: [sh, -c, "echo hello | clog append"]
           env:
             - {name: CLOG_SERVER, value: "clog:8400"}
