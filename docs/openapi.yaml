@@ -1485,8 +1485,8 @@ components:
         match: {$ref: "#/components/schemas/Number"}
         lag: {$ref: "#/components/schemas/Number"}
         version: {type: string, nullable: true, description: The version in the member's last message; null if none has arrived since this member started.}
-        memory_bytes: {type: integer, minimum: 1, nullable: true, x-asked-by: memory, description: The memory in use; null if the member is unreachable or does not report it.}
-        memory_limit_bytes: {type: integer, minimum: 1, nullable: true, x-asked-by: memory, description: Null without a limit or if the memory is unknown.}
+        memory_bytes: {type: integer, minimum: 1, nullable: true, description: The memory in use; null if the member is unreachable or does not report it.}
+        memory_limit_bytes: {type: integer, minimum: 1, nullable: true, description: Null without a limit or if the memory is unknown.}
     Level: {type: integer, minimum: 1, nullable: true, description: Null on a spare member that does not know the format level.}
     History:
       type: object

@@ -22,7 +22,7 @@ GIVEN = sys.argv[2:3]  # a package to test instead of a new one
 FOLDER = tempfile.TemporaryDirectory(prefix="clog-package-test.")
 # The releases that had a package. In the first two the configuration was a conffile, and both have the version 0.2.0.
 OLD = {"0.2.0": "437e8d9", "0.3.0": "70faffe", "0.4.0": "b2c2f98b", "0.5.0": "a2ac433c", "0.6.0": "87499093",
-       "0.7.0": "8af4cc33"}
+       "0.7.0": "8af4cc33", "0.8.0": "f3cd7794"}
 CONFIGURATION = "/etc/clog/clogd.yaml"
 EXAMPLE = Path(ROOT, "deploy/systemd/clogd.yaml").read_bytes()
 EDITED = b"data: /var/lib/clog\r\npeer: n1:7400 # \xff\njoin: n2:7400"

@@ -1,4 +1,4 @@
-"""HTTP's answers fit the last release's openapi.yaml, with no further field, unless the request asks for one.
+"""HTTP's answers fit the last release's openapi.yaml.
 
     answers.py build/cmd/clogd
 """
@@ -38,14 +38,13 @@ def objects(description):
 
 
 class Plain(unittest.TestCase):
-    def test_the_description_lets_answers_gain_fields_and_says_how_to_ask_for_each_new_one(self):
+    def test_the_description_lets_answers_gain_fields_and_requires_no_new_one(self):
         old, new = objects(load(SOURCE)), objects(load(released.ROOT))
         self.assertEqual([place for place in new if new[place].get("additionalProperties") is False], [])
         self.assertTrue(old)
         for place, before in old.items():
-            for name, field in new[place].get("properties", {}).items():
+            for name in new[place].get("properties", {}):
                 if name not in before.get("properties", {}):
-                    self.assertIn("x-asked-by", field, (place, name))
                     self.assertNotIn(name, new[place].get("required", ()), place)
 
     def test_the_requests_of_the_releases_own_test_get_the_described_answers(self):

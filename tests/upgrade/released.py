@@ -18,6 +18,7 @@ RELEASES = {
     "0.5.0": ("a2ac433c", "cmd/clogd", "cmd/clog", "client/lib/libclog.so.0.1.0"),
     "0.6.0": ("87499093", "cmd/clogd", "cmd/clog", "client/lib/libclog.so.0.1.0"),
     "0.7.0": ("8af4cc33", "cmd/clogd", "cmd/clog", "client/lib/libclog.so.0.1.0"),
+    "0.8.0": ("f3cd7794", "cmd/clogd", "cmd/clog", "client/lib/libclog.so.0.1.0"),
 }
 LAST = list(RELEASES)[-1]
 

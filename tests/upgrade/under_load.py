@@ -224,4 +224,4 @@ class UnderLoad(Serving):
 
 
 if __name__ == "__main__":
-    versions.main("0.7.0")
+    versions.main("0.8.0")
