@@ -11,8 +11,8 @@
  *     (log/segment/end.h). The same if the checkpoint, or the leader, knows of later entries.
  *  3. Entries below the mark are damaged. They keep their places, and are overwritten only with frames that are
  *     committed, or that fit the chain of checksums on both sides. The member does not stand meanwhile (peers/mend.h).
- *  4. The disk has lost the writes that replaced a cut entry. A truncation wipes what it cuts, and the mark names the
- *     first such frame, so that it counts as damage if it returns (struct store_history).
+ *  4. The disk has lost the writes that replaced a cut entry. A truncation wipes what it cuts. A frame that returns all
+ *     the same has another term than the log expects, so it is damage, on every path (log/segment/expect.h).
  *  5. The whole folder is an old copy: probation (data/birth.h). If old and new files are mixed, or the timestamps
  *     cannot be read, the member does not start.
  *
@@ -21,6 +21,8 @@
  *     applies that entry, and if none comes, confirms no read as fresh (served_knows_ends).
  *     Nor does an unreadable pack count as proof that a trim was committed (storage/refill.c). If a trim ends in
  *     damage, the stream begins where the damage does, until the repair gives the position (log_trim_mended).
+ *     A missing pack has no guard: it leaves no trace, so it does pass for that proof. That takes a restarted leader
+ *     with an uncommitted trim of the pack's records, and affects only the records of that trim.
  *
  * Terms of entries
  *  7. Damage hides headers. The log gives those entries the term before them, which is right only if the next known

@@ -336,7 +336,9 @@ int log_append(struct log *log, struct log_frame *frame, struct clog_error *err)
 			err, -EINVAL,
 			"internal error: cannot append an entry that does not follow the log's last entry (%llu)",
 			(unsigned long long)log->tail.entry);
-	struct log_segment *segment;
+	struct log_segment *segment = log_last_segment(log);
+	if (segment != NULL && index_meets_cut(segment->index, header, frame_bytes(frame)))
+		log_roll(log, log->tail.entry);
 	rc = pending_reserve(log);
 	if (rc == 0)
 		rc = segment_for(log, &header->shown, &segment);

@@ -375,6 +375,13 @@ struct segment_search;
 struct pack_search;
 struct unpacked;
 
+/* Private: the terms that the frames of a read must have (segment/expect.h). Most reads need only the last run. */
+struct log_expected {
+	struct log_term *earlier;
+	size_t count, capacity;
+	struct log_term last;
+};
+
 /* One read. The caller zeroes it once, sets kind and what it asks for, and may use it again and again: the buffer in it
  * grows as needed and is kept. log_read_finish frees it. */
 struct log_read {
@@ -428,6 +435,8 @@ struct log_read {
 	uint64_t state_index; /* STATE: the first entry of the segment whose index has it; */
 	uint32_t state_chain; /* and the checksum of the entry's header */
 	uint32_t lazy_cost; /* of that, in system calls */
+	struct log_expected expected;
+	bool was_cut;      /* the store has had other frames than its present ones */
 	bool header_known; /* record has what is in the frame's header */
 	struct log_segment *segment;
 	struct log_index *index;                  /* loaded by the run, or NULL */
@@ -446,12 +455,12 @@ struct log_read {
 #define LOG_READ_SIZE_MAX (1u << 20)
 
 /* Finds out where to read; pins the segment. Only what is durable can be read: -ENOENT at or past it, -ESTALE below the
- * first kept. On an error there is nothing to end. If a viewed read has to search evicted files (pool_size), a missing
+ * first kept; -ENOMEM. On an error there is nothing to end. If a viewed read has to search evicted files (pool_size), a missing
  * record may instead be -EBADMSG from log_read_end, and one that has moved meanwhile is -ESTALE. */
 int log_read_begin(struct log *log, struct log_read *read);
 /* Reads and checks. !wait: never blocks, sets status to -EAGAIN where it would have to; run it again with wait on a
- * thread that may block. Any thread. Sets status: 0, -EBADMSG when a checksum fails (no byte is given), -EIO,
- * -ENOMEM. Of a record whose bytes are damaged STAT gives the right answer or -EBADMSG. */
+ * thread that may block. Any thread. Sets status: 0, -EBADMSG when a checksum fails or a frame's term is not log_term's (no
+ * byte is given), -EIO, -ENOMEM. Of a record whose bytes are damaged STAT gives the right answer or -EBADMSG. */
 void log_read_run(struct log_read *read, bool wait);
 /* Goes through the answer of a RANGE: *position is 0 at first. Gives the next record and its bytes; false at the
  * end. */

@@ -84,6 +84,9 @@ static int add_store(struct log *log, const struct log_tail *begin, uint64_t fir
 	int rc = store_read_head(log->disk, handle, &base);
 	if (rc == -EBADMSG && recover_head(log, begin, first_entry, &base))
 		rc = 0;
+	struct store_history history = {0};
+	if (rc == 0 && !last)
+		rc = store_read_history(log->disk, handle, &history);
 	if (rc == -EBADMSG)
 		corrupt(err, path, "the segment's header is invalid");
 	else if (rc != 0)
@@ -103,6 +106,7 @@ static int add_store(struct log *log, const struct log_tail *begin, uint64_t fir
 	}
 	segment->handle = last ? handle : -1;
 	segment->created = true;
+	segment->history = history;
 	return 0;
 }
 
@@ -278,7 +282,10 @@ static int open_last(struct log *log, struct log_segment *segment, struct clog_e
 		rc = store_read_mark(log->disk, segment->handle, &segment->mark, &mark);
 	const bool lost = rc == LOG_CELL_UNREADABLE;
 	if (lost)
-		mark = (struct store_mark){.tail = segment->base, .position = STORE_FRAMES, .end = STORE_UNREADABLE};
+		mark = (struct store_mark){.tail = segment->base,
+		                           .position = STORE_FRAMES,
+		                           .end = STORE_UNREADABLE,
+		                           .history.dropped = {STORE_DROPPED_UNNAMED}};
 	else if (rc == -EBADMSG)
 		return corrupt(err, path, "the file's header is damaged");
 	else if (rc != 0)

@@ -15,6 +15,7 @@ struct candidate {
 	struct log_tail base, end;
 	uint32_t position;
 	uint64_t mends;
+	bool was_cut;
 	struct runs *outline; /* NULL until the run has read it */
 };
 
@@ -125,7 +126,8 @@ static int list(const struct log *log, const struct log_read *read, size_t k, st
 		                sizeof *search->candidates) != 0)
 			return -ENOMEM;
 		search->candidates[search->count++] = (struct candidate){segment->base, segment->end, segment->position,
-		                                                         segment->mends, NULL};
+		                                                         segment->mends,
+		                                                         store_was_cut(&segment->history)};
 	}
 	return 0;
 }
@@ -138,6 +140,9 @@ int evicted_begin(const struct log *log, struct log_read *read)
 		rc = list(log, read, k, &listed);
 	if (rc == 0 && listed.count == 0)
 		rc = -ENOENT;
+	if (rc == 0)
+		rc = expect_load(&read->expected, log, listed.candidates[0].base.entry + 1,
+		                 listed.candidates[listed.count - 1].end.entry);
 	struct segment_search *search = rc == 0 ? malloc(sizeof *search) : NULL;
 	struct log_segment *stand_in = search != NULL ? malloc(sizeof *stand_in) : NULL;
 	if (stand_in == NULL) {
@@ -166,6 +171,7 @@ static void stand_for(struct log_read *read, const struct candidate *candidate)
 	read->segment->base = candidate->base;
 	read->segment->end = candidate->end;
 	read->limit = candidate->position;
+	read->was_cut = candidate->was_cut;
 }
 
 static bool probe(struct log_read *read, size_t i, struct log_span *span)

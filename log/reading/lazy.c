@@ -90,12 +90,12 @@ static bool prove(struct log_read *read, const struct log_index *index, uint32_t
 	struct frame_header header;
 	const unsigned char *bytes;
 	read_open_window(read, &window, 0, index->lazy->wait);
-	if (window_at(&window, frame, FRAME_HEADER_SIZE, &bytes) != 0 || frame_decode_header(bytes, &header) != 0)
+	if (window_at(&window, frame, FRAME_HEADER_SIZE, &bytes) != 0 ||
+	    read_decode_header(read, bytes, read->record.entry, &header) != 0)
 		return false;
 	const uint64_t item = serial - header.shown.first_offset;
 	const uint64_t before = base->stream_size + row.stream - header.shown.stream_size;
-	if (header.shown.entry != read->record.entry || header.shown.type != LOG_RECORDS ||
-	    item >= header.shown.count || before > header.data_size ||
+	if (header.shown.type != LOG_RECORDS || item >= header.shown.count || before > header.data_size ||
 	    row.position != frame + frame_items(&header) + item * ITEM_HEADER_SIZE + before)
 		return false;
 	uint32_t size = read->record.size;

@@ -32,12 +32,20 @@ static uint64_t stream_of(const struct log_tail *base)
 	return base->stream_size;
 }
 
+/* A hidden place may hold a frame that was cut (segment/expect.h), so a read that walks through frames ends there. */
+static void stop_before_hidden(struct log_read *read, const struct log_index *index)
+{
+	if (read->was_cut && read->frame_position <= index->hidden && index->hidden < read->limit)
+		read->limit = index->hidden;
+}
+
 void read_place(struct log_read *read, const struct log_index *index)
 {
 	const struct log_tail *base = &read->segment->base;
 	uint32_t record;
 	if (read->kind == LOG_READ_FRAMES) {
 		read->frame_position = index->frames[read->entry - base->entry - 1];
+		stop_before_hidden(read, index);
 		return;
 	}
 	if (read->kind == LOG_READ_STREAM) {
@@ -50,6 +58,7 @@ void read_place(struct log_read *read, const struct log_index *index)
 	uint32_t frame = index_frame_at(index, index_record(index, record).position);
 	read->record_position = index_record(index, record).position;
 	read->frame_position = index_frame(index, frame);
+	stop_before_hidden(read, index);
 	read->record = (struct log_record){.offset = base->next_offset + record,
 	                                   .entry = base->entry + 1 + frame,
 	                                   .size = index_record_size(index, record)};
@@ -80,11 +89,11 @@ uint64_t log_durable_position(const struct log *log, const struct log_segment *s
 	return segment->position;
 }
 
-/* Takes what the frame's header tells from those that were read lately. */
+/* Takes what the frame's header tells from those that were read lately, unless a cut frame may be back by now. */
 static void take_header(const struct log *log, struct log_read *read)
 {
 	const struct kept_header *header = &log->headers[read->record.entry % LOG_HEADERS_KEPT];
-	read->header_known = header->entry == read->record.entry;
+	read->header_known = header->entry == read->record.entry && !read->was_cut;
 	if (!read->header_known)
 		return;
 	read->record.term = header->term;
@@ -116,12 +125,22 @@ static void enter(struct log *log, struct log_read *read, struct log_segment *se
 	read->has_runs = segment_has_runs(segment);
 	read->frame_position = 0;
 	read->header_known = false;
-	read->lazy = segment->lazy_credit > 0 && read->kind != LOG_READ_FRAMES;
+	read->was_cut = store_was_cut(&segment->history);
+	/* Only a whole index tells a walk through the frames where to stop. */
+	read->lazy = segment->lazy_credit > 0 && read->kind != LOG_READ_FRAMES && (read->viewed || !read->was_cut);
 	read->index_handle = segment->index_handle;
 	read->lazy_cost = 0;
 	read->map = segment->map;
 	read->map_size = segment->map != NULL ? segment->map_size : 0;
 	read->scattered = 0;
+}
+
+/* Copies the terms from the read's first entry, as far as that is known, to the end of its segment. */
+static int expect_from(const struct log *log, struct log_read *read, uint64_t entry)
+{
+	const int rc = expect_load(&read->expected, log, entry, read->segment->end.entry);
+	read->segment->pins -= rc != 0;
+	return rc;
 }
 
 /* Where both have a record, the archive's copy may be there because the segment's is damaged. */
@@ -144,26 +163,14 @@ static int begin_viewed(struct log *log, struct log_read *read)
 	enter(log, read, segment);
 	read->record = (struct log_record){.entry = segment->base.entry + 1};
 	if (segment->index == NULL)
-		return 0;
+		return expect_from(log, read, read->record.entry);
 	read->frame_position = STORE_FRAMES;
 	/* Damage is for the run to tell, which finds an empty plan. */
 	const int rc = view_plan(read, segment->index);
 	if (rc == 0 || rc == -EBADMSG)
-		return 0;
+		return expect_from(log, read, read->record.entry);
 	segment->pins--;
 	return rc;
-}
-
-/* Damage may begin with a frame that was cut, and that is valid again (struct store_history). So in a store that has
- * been cut, a read of frames ends before the next damage. */
-static void stop_before_damage(const struct log *log, struct log_read *read, const struct log_segment *segment)
-{
-	for (size_t i = 0; i < log->damage_count; i++) {
-		const struct log_damage *damage = &log->damage[i];
-		if (segment->history.dropped[0] != 0 && damage->segment == segment->base.entry + 1 &&
-		    damage->first_entry >= read->entry && damage->position < read->limit)
-			read->limit = damage->position;
-	}
 }
 
 int log_read_begin(struct log *log, struct log_read *read)
@@ -193,13 +200,11 @@ int log_read_begin(struct log *log, struct log_read *read)
 	else
 		segment = find_segment(log, read->offset, offset_of);
 	enter(log, read, segment);
-	if (read->kind == LOG_READ_FRAMES)
-		stop_before_damage(log, read, segment);
-	if (segment->index != NULL) {
-		read_place(read, segment->index);
-		take_header(log, read);
-	}
-	return 0;
+	if (segment->index == NULL)
+		return expect_from(log, read, segment->base.entry + 1);
+	read_place(read, segment->index);
+	take_header(log, read);
+	return expect_from(log, read, read->kind == LOG_READ_FRAMES ? read->entry : read->record.entry);
 }
 
 int read_open_store(struct log_read *read, bool wait)
@@ -229,8 +234,11 @@ int read_load_index(struct log_read *read)
 	}
 	if (rc != -EBADMSG && rc != -ENOENT)
 		return rc;
-	struct recovery recovery = {
-		.disk = read->disk, .handle = read->handle, .base = segment->base, .goal = segment->end};
+	struct recovery recovery = {.disk = read->disk,
+	                            .handle = read->handle,
+	                            .base = segment->base,
+	                            .goal = segment->end,
+	                            .expected = read->expected};
 	rc = recover(&recovery);
 	/* Such an index would go on hiding records when the disk reads them again. */
 	if (rc == 0 && recovery.unreadable) {
@@ -322,6 +330,7 @@ void log_read_finish(struct log_read *read)
 	free(read->out);
 	free(read->notes);
 	free(read->extents);
+	expect_finish(&read->expected);
 	read->extents = NULL;
 	read->extent_capacity = 0;
 	read->buffer = read->out = read->notes = NULL;
@@ -352,10 +361,8 @@ static int read_stored(struct log *log, struct log_segment *segment, uint64_t en
 	                        .buffer_size = &stored->buffer_size};
 	rc = window_at(&window, position, FRAME_HEADER_SIZE, &stored->bytes);
 	if (rc == 0)
-		rc = frame_decode_header(stored->bytes, &stored->header);
-	if (rc == 0 &&
-	    (stored->header.shown.entry != entry ||
-	     (store_has_dropped(&segment->history, stored->header.shown.chain) && log_is_damaged(log, entry))))
+		rc = expect_header(stored->bytes, entry, log_term(log, entry), &stored->header);
+	if (rc == 0 && store_was_cut(&segment->history) && position == segment->index->hidden)
 		rc = -EBADMSG;
 	if (rc == 0)
 		rc = window_at(&window, position, stored->header.shown.size, &stored->bytes);
@@ -398,7 +405,10 @@ int log_load_index(struct log *log, struct log_segment *segment)
 	segment->used = ++log->reads;
 	int rc = segment->created ? read_open_store(&read, true) : 0;
 	if (rc == 0 && segment->index == NULL)
+		rc = expect_load(&read.expected, log, segment->base.entry + 1, segment->end.entry);
+	if (rc == 0 && segment->index == NULL)
 		rc = read_load_index(&read);
+	expect_finish(&read.expected);
 	keep(log, &read);
 	return rc;
 }

@@ -8,6 +8,7 @@
 #define CLOG_LOG_READING_READ_H
 
 #include "log/bytes.h"
+#include "log/segment/expect.h"
 #include "log/state.h"
 
 /* Whether what is asked is in the index: a truncation may have been faster. */
@@ -20,6 +21,12 @@ int read_open_store(struct log_read *read, bool wait);
 int read_load_index(struct log_read *read);
 /* Reads the header of a durable entry. -ENOENT, -EBADMSG, -ENOMEM or the disk's error. Blocks. */
 int read_frame_header(struct log *log, uint64_t entry, struct frame_header *header);
+/* Decodes the stored header of one of the read's entries. Errors as those of expect_header. */
+static inline int read_decode_header(const struct log_read *read, const unsigned char *bytes, uint64_t entry,
+                                     struct frame_header *header)
+{
+	return expect_header(bytes, entry, expect_term(&read->expected, entry), header);
+}
 /* Opens a window on the read's file, in its buffer. */
 void read_open_window(struct log_read *read, struct window *window, uint32_t piece, bool wait);
 /* Makes room for an answer of that size. -ENOMEM. */

@@ -62,10 +62,10 @@ void read_open_window(struct log_read *read, struct window *window, uint32_t pie
 static int check_header(const struct log_read *read, const unsigned char *bytes, uint64_t entry, uint64_t position,
                         struct frame_header *header)
 {
-	int rc = frame_decode_header(bytes, header);
+	int rc = read_decode_header(read, bytes, entry, header);
 	if (rc != 0)
 		return rc;
-	return header->shown.entry == entry && header->shown.size <= read->limit - position ? 0 : -EBADMSG;
+	return header->shown.size <= read->limit - position ? 0 : -EBADMSG;
 }
 
 static int read_header(struct log_read *read, struct window *window, size_t need, struct frame_header *header)

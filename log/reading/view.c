@@ -169,6 +169,20 @@ static int fetch(const struct log_read *read, struct window *window, size_t i, u
 	return window_at(window, position, size, bytes);
 }
 
+static uint64_t entry_of(const struct log_read *read, const struct log_extent *extent)
+{
+	return read->segment->base.entry + 1 + extent->frame;
+}
+
+/* Gives the checked header of the extent's frame. If it has to read it, it also reads the nearby extents from i on. */
+static int fetch_header(const struct log_read *read, struct window *window, const struct log_extent *extent, size_t i,
+                        struct frame_header *header)
+{
+	const unsigned char *bytes;
+	const int rc = fetch(read, window, i, extent->frame_position, FRAME_HEADER_SIZE, &bytes);
+	return rc == 0 ? read_decode_header(read, bytes, entry_of(read, extent), header) : rc;
+}
+
 /* Whether to copy the extents from the store's memory map: they are scattered enough, and the map covers them. If only
  * the map is lacking, sets read->scattered. */
 static bool is_gathered(struct log_read *read)
@@ -207,7 +221,8 @@ static int run_stream(struct log_read *read, struct window *window)
 	for (size_t i = 0; i < read->extent_count; i++)
 		room += read->extents[i].size;
 	int rc = read_reserve_out(read, room);
-	bool gathered = is_gathered(read);
+	bool gathered = !view_reads_headers(read) && is_gathered(read);
+	struct frame_header header = {0};
 	for (size_t i = 0, at = 0, held = 0; rc == 0 && i < read->extent_count; i++) {
 		const struct log_extent *extent = &read->extents[i];
 		struct join join = {.size = extent->size,
@@ -220,9 +235,11 @@ static int run_stream(struct log_read *read, struct window *window)
 			gathered = held > i;
 			at = 0;
 		}
+		if (view_reads_headers(read) && header.shown.entry != entry_of(read, extent))
+			rc = fetch_header(read, window, extent, i, &header);
 		if (gathered)
 			join.bytes = read->buffer + at;
-		else
+		else if (rc == 0)
 			rc = fetch(read, window, i, extent->position, extent->size, &join.bytes);
 		at += extent->size;
 		/* Compare with the index's size, because zeroed bytes pass as an empty record at serial 0. */
@@ -251,17 +268,9 @@ struct walk {
 static int enter_frame(struct log_read *read, struct walk *walk, size_t i, bool alone)
 {
 	const struct log_extent *extent = &read->extents[i];
-	const struct log_header *shown = &walk->header.shown;
-	const uint64_t entry = read->segment->base.entry + 1 + extent->frame;
-	const unsigned char *bytes;
-	if (shown->entry == entry)
+	if (walk->header.shown.entry == entry_of(read, extent))
 		return 0;
-	int rc = fetch(read, walk->window, alone ? read->extent_count : i, extent->frame_position, FRAME_HEADER_SIZE,
-	               &bytes);
-	if (rc == 0)
-		rc = frame_decode_header(bytes, &walk->header);
-	if (rc == 0 && shown->entry != entry)
-		rc = -EBADMSG;
+	const int rc = fetch_header(read, walk->window, extent, alone ? read->extent_count : i, &walk->header);
 	walk->attributed = rc == 0 && read->attributes && walk->header.attributes_size > 0;
 	if (walk->attributed)
 		notes_enter(walk->notes, &walk->header, extent->frame_position);

@@ -8,13 +8,19 @@
 struct log_extent {
 	uint32_t position, size;
 	uint32_t record, count;         /* the first record's number in the segment's index, and how many there are */
-	uint32_t frame, frame_position; /* the frame's number and position; a stream read has them only for extent 0 */
+	uint32_t frame, frame_position; /* the frame's number and position; past extent 0 only if view_reads_headers */
 };
 
 /* Whether the read returns several records, each with its entry, term and time. */
 static inline bool view_has_many(const struct log_read *read)
 {
 	return read->kind == LOG_READ_RANGE || read->kind == LOG_READ_BLOCK;
+}
+
+/* Whether the read checks the header of each frame that it takes records from (segment/expect.h). */
+static inline bool view_reads_headers(const struct log_read *read)
+{
+	return read->kind != LOG_READ_STREAM || read->was_cut;
 }
 
 /* Whether a read asks by position in the stream, not by offset. */

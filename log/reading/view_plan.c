@@ -59,7 +59,7 @@ static int plan_some(struct log_read *read, const struct log_index *index, uint3
 	if (last == NULL || last->position + last->size != position || last->record + last->count != record) {
 		if (read->extent_count == EXTENTS_MAX)
 			return -ENODATA;
-		const uint32_t frame = last == NULL || view_has_many(read) ? index_frame_at(index, position) : 0;
+		const uint32_t frame = last == NULL || view_reads_headers(read) ? index_frame_at(index, position) : 0;
 		if (log_reserve((void **)&read->extents, &read->extent_capacity, read->extent_count, sizeof *last) != 0)
 			return -ENOMEM;
 		last = &read->extents[read->extent_count++];

@@ -58,11 +58,15 @@ static int note(const struct log_damage *damage, void *arg)
 static int read_mended(struct log_job *job, const char *path)
 {
 	struct mended_disk mended = {.disk = {.read = mended_read, .size = mended_size}, .job = job};
+	const struct index_footer *footer = &job->footer;
 	struct recovery recovery = {.disk = &mended.disk,
 	                            .handle = job->handle,
 	                            .base = job->segment->base,
 	                            .goal = job->goal,
 	                            .goal_position = job->goal_position,
+	                            .expected = {.earlier = footer->terms,
+	                                         .count = footer->term_count - 1,
+	                                         .last = footer->terms[footer->term_count - 1]},
 	                            .damage_cb = note,
 	                            .arg = job};
 	int rc = recover(&recovery);

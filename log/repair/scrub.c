@@ -101,13 +101,13 @@ static void end_cell(struct log *log, struct scrub_job *step)
 
 static int plan_segment(struct log *log, struct scrub_job *step)
 {
-	if (!verify_plan(log, step->scrub->place.number, &step->job, &step->next.number) ||
-	    step->next.number > step->next.last_entry)
+	const int rc = verify_plan(log, step->scrub->place.number, &step->job, &step->next.number);
+	if (step->job.segment == NULL || step->next.number > step->next.last_entry)
 		step->next.number = 0;
 	step->job.patient = step->scrub->patient;
 	if (step->job.segment != NULL)
 		end_mark(log, step->job.segment, &step->job.mark);
-	return 0;
+	return rc;
 }
 
 static int rewrite_head(struct log_job *job, const char *path)

@@ -47,14 +47,14 @@ bool states_due(const struct log *log);
 
 /* ---- verify.c ---- */
 
-/* Plans a job as log_verify_begin does. Returns false if the entry's segment is not on the disk. */
-bool verify_plan(struct log *log, uint64_t entry, struct log_job *job, uint64_t *next);
+/* Plans a job as log_verify_begin does. Sets no job->segment if the entry's segment is not on the disk. -ENOMEM. */
+int verify_plan(struct log *log, uint64_t entry, struct log_job *job, uint64_t *next);
 /* Checks the frames of the open store, and its index, reading through `reader`. Closes the store. */
 int verify_frames(struct log_job *job, struct log_disk *reader, int handle, const char *path);
 /* Records in the job that the whole store is damaged. Fails with -ENOMEM. */
 int verify_note_whole(struct log_job *job);
 
-/* Ends a job of verify_plan. Returns true if the store proved intact and the log has cleared the segment's damage. */
+/* Ends a job of verify_plan. Returns true if the log has taken the segment's terms and damage from the store anew. */
 bool verify_end(struct log *log, struct log_job *job);
 
 /* ---- mend.c ---- */

@@ -1,6 +1,7 @@
 /* Verifying: a segment is read from its beginning, as if its index had to be made anew. */
 #include "log/pages.h"
 #include "log/repair/scrub_job.h"
+#include "log/segment/expect.h"
 #include "log/segment/recover.h"
 #include "log/segment/tail.h"
 
@@ -9,14 +10,16 @@
 #include <limits.h>
 #include <stdlib.h>
 
-bool verify_plan(struct log *log, uint64_t entry, struct log_job *job, uint64_t *next)
+int verify_plan(struct log *log, uint64_t entry, struct log_job *job, uint64_t *next)
 {
 	size_t i = log->segment_count;
 	while (i > 1 && log->segments[i - 1]->base.entry >= entry)
 		i--;
 	if (i == 0 || !log->segments[i - 1]->created)
-		return false;
+		return 0;
 	struct log_segment *segment = log->segments[i - 1];
+	if (expect_load(&job->expected, log, segment->base.entry + 1, segment->end.entry) != 0)
+		return -ENOMEM;
 	bool whole = segment->end.entry <= log->durable.entry;
 	job->goal = whole ? segment->end : log->durable;
 	job->goal_position = whole && i < log->segment_count ? 0 : log_durable_position(log, segment);
@@ -25,7 +28,7 @@ bool verify_plan(struct log *log, uint64_t entry, struct log_job *job, uint64_t 
 	job->mends = segment->mends;
 	segment->pins++;
 	*next = i < log->segment_count ? log->segments[i]->base.entry + 1 : 0;
-	return true;
+	return 0;
 }
 
 int log_verify_begin(struct log *log, uint64_t entry, struct log_job **job, uint64_t *next)
@@ -37,11 +40,12 @@ int log_verify_begin(struct log *log, uint64_t entry, struct log_job **job, uint
 	struct log_job *made = job_create(log, JOB_VERIFY);
 	if (made == NULL)
 		return -ENOMEM;
-	if (verify_plan(log, entry, made, next))
+	const int rc = verify_plan(log, entry, made, next);
+	if (made->segment != NULL)
 		*job = log->verify = made;
 	else
 		job_destroy(made);
-	return 0;
+	return rc;
 }
 
 static int note(const struct log_damage *damage, void *arg)
@@ -99,6 +103,7 @@ int verify_frames(struct log_job *job, struct log_disk *reader, int handle, cons
 	                            .base = job->segment->base,
 	                            .goal = job->goal,
 	                            .goal_position = job->goal_position,
+	                            .expected = job->expected,
 	                            .entry_cb = mend_note_entry,
 	                            .damage_cb = note,
 	                            .arg = job};
@@ -147,14 +152,30 @@ static void unseal(struct log *log, struct log_job *job)
 	log->chore_failed = false;
 }
 
-/* Whether the store is whole, although the log has damage or a flawed index for it. Only a scrub reads past the page
- * cache, and has no chore beside it. */
+/* Whether the store has other terms than the log, which has guessed them while it could not read the headers. */
+static bool has_other_terms(const struct log_job *job)
+{
+	uint64_t entry = job->segment->base.entry;
+	for (size_t i = 0; i < job->term_count; entry = job->terms[i++].last_entry)
+		if (expect_term(&job->expected, entry + 1) != job->terms[i].term ||
+		    expect_term(&job->expected, job->terms[i].last_entry) != job->terms[i].term)
+			return true;
+	return false;
+}
+
+/* Whether the store is whole, although the log has damage, other terms or a flawed index for it. Such an index must not
+ * be replaced without its terms, even if some damage remains. Only a scrub reads past the page cache, and has no chore
+ * beside it. */
 static bool has_recovered(const struct log *log, const struct log_job *job)
 {
-	bool doubted = job->index_flawed;
+	if (job->kind != JOB_SCRUB || job->unreadable)
+		return false;
+	if (job->damage_count > 0)
+		return job->index_flawed && has_other_terms(job);
+	bool doubted = job->index_flawed || has_other_terms(job);
 	for (size_t i = 0; job->segment->unreadable && i < log->damage_count; i++)
 		doubted = doubted || log->damage[i].segment == job->segment->base.entry + 1;
-	return doubted && job->kind == JOB_SCRUB && job->damage_count == 0 && !job->unreadable;
+	return doubted;
 }
 
 /* Takes in the result of a job that has succeeded. -ENOMEM. */

@@ -23,7 +23,8 @@ static struct store_mark at_base(const struct log_tail *base, bool continued)
 
 int end_note_next(struct log_disk *disk, int handle, const struct log_tail *base, bool exists)
 {
-	const struct store_mark wanted = at_base(base, exists);
+	struct store_mark wanted = at_base(base, exists);
+	store_note_dropped(&wanted.history, STORE_DROPPED_UNNAMED);
 	struct log_cell cell = {0};
 	struct store_mark mark;
 	int rc = store_read_mark(disk, handle, &cell, &mark);
@@ -118,10 +119,9 @@ void end_mark(const struct log *log, const struct log_segment *segment, struct s
 {
 	*mark = at_base(&segment->base, true);
 	if (log->durable.entry <= segment->end.entry)
-		*mark = (struct store_mark){.tail = log->durable,
-		                            .position = log_durable_position(log, segment),
-		                            .size = segment->there,
-		                            .history = segment->history};
+		*mark = (struct store_mark){
+			.tail = log->durable, .position = log_durable_position(log, segment), .size = segment->there};
+	mark->history = segment->history;
 }
 
 /* ---- The last store ---- */

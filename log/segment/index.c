@@ -3,9 +3,11 @@
 #include <assert.h>
 #include <errno.h>
 #include <stdlib.h>
+#include <sys/param.h>
 
 #include "log/bytes.h"
 #include "log/frame/salvage.h"
+#include "log/segment/store.h"
 
 struct log_index *index_create(uint32_t position)
 {
@@ -66,10 +68,24 @@ void index_cut(struct log_index *index, uint32_t frames, uint32_t records)
 {
 	if (frames < index->frame_count)
 		index->end = index->frames[frames];
+	index->hidden = index->hidden < index->end ? index->hidden : 0;
 	index->frame_count = frames;
 	index->stream_size = index_stream_at(index, records);
 	index->record_count = records;
 	runs_cut(index);
+}
+
+bool index_meets_cut(const struct log_index *index, const struct frame_header *header, const unsigned char *bytes)
+{
+	const uint32_t sector = (index->end + FRAME_HEADER_SIZE - 1) / STORE_SECTOR_SIZE;
+	const uint32_t end = MIN(index->cut_count, index->record_count + records_of(header));
+	for (uint32_t record = index->record_count, at = frame_items(header); record < end; record++) {
+		const uint32_t position = index->end + at;
+		if (index->records[record].position == position && position / STORE_SECTOR_SIZE != sector)
+			return true;
+		at += ITEM_HEADER_SIZE + take_u32(bytes + at);
+	}
+	return false;
 }
 
 int index_add(struct log_index *index, const struct frame_header *header, const unsigned char *bytes)
@@ -147,6 +163,7 @@ int index_add_lost(struct log_index *index, uint32_t frames, uint32_t records, u
 	int rc = index_reserve(index, frames, records);
 	if (rc != 0)
 		return rc;
+	index->hidden = index->end;
 	/* The first record has all the bytes. Places of frames only go up; there are more bytes than frames. */
 	for (uint32_t i = 0; i < frames; i++)
 		index->frames[index->frame_count++] = index->end + i;

@@ -20,9 +20,12 @@ struct log_index {
 	struct index_record *records;
 	uint32_t *frames; /* positions; entry i of the segment is frames[i] */
 	uint32_t record_count, record_capacity;
+	uint32_t
+		cut_count; /* the rows from record_count up to this one are those of records that were cut from the disk */
 	uint32_t frame_count, frame_capacity;
 	uint32_t stream_size; /* bytes of all its records */
 	uint32_t end;         /* position after the last frame */
+	uint32_t hidden;      /* position from which damage hid headers, when it was made; 0: it hid none */
 	struct runs *runs;    /* NULL: all records are log 0's */
 	struct lazy *lazy;    /* if set, the rows are there, and runs is an outline */
 };
@@ -49,6 +52,10 @@ int index_reserve(struct log_index *index, uint32_t frames, uint32_t records);
 
 /* Adds a frame that stands at index->end. -ENOMEM (nothing is added). */
 int index_add(struct log_index *index, const struct frame_header *header, const unsigned char *bytes);
+
+/* Whether a lost write could put a cut record into that frame, unnoticed: one of its records would get the offset and
+ * the position of such a record, in another sector than the frame's header. */
+bool index_meets_cut(const struct log_index *index, const struct frame_header *header, const unsigned char *bytes);
 
 /* Adds a frame that stands at index->end and has a right header, but a body that is damaged: records that are whole have
  * their places, as far as these can be found for sure, the others are lost. -ENOMEM. */

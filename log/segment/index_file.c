@@ -334,6 +334,9 @@ static int decode_body(const unsigned char *from, const struct trailer *trailer,
 	index->end = trailer->position;
 	if (!in_order(index))
 		return -EBADMSG;
+	/* Hidden frames are a byte apart. The file does not show one that is hidden alone. */
+	for (uint32_t i = 1; i < index->frame_count && index->hidden == 0; i++)
+		index->hidden = index->frames[i] == index->frames[i - 1] + 1 ? index->frames[i - 1] : 0;
 	return index->runs == NULL ? 0 : runs_decode(index, from, trailer->runs);
 }
 

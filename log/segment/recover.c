@@ -1,6 +1,7 @@
 #include "log/segment/recover.h"
 
 #include "log/pages.h"
+#include "log/segment/expect.h"
 #include "log/segment/tail.h"
 #include "log/state.h"
 
@@ -16,14 +17,14 @@ struct walk {
 	size_t buffer_size;
 	bool damaged;
 	struct store_history history;
+	bool followed;      /* the headers have been followed ahead of the scan, */
+	bool leads;         /* and they lead to the goal; */
+	uint64_t committed; /* the highest commit that they name */
 };
 
-static int tell_entries(struct recovery *recovery, uint64_t first, uint64_t last, uint64_t term, enum log_type type)
+static int tell_entry(struct recovery *recovery, uint64_t entry, uint64_t term, enum log_type type)
 {
-	int rc = 0;
-	for (uint64_t entry = first; rc == 0 && recovery->entry_cb != NULL && entry <= last; entry++)
-		rc = recovery->entry_cb(entry, term, type, recovery->arg);
-	return rc;
+	return recovery->entry_cb == NULL ? 0 : recovery->entry_cb(entry, term, type, recovery->arg);
 }
 
 static int tell_damage(struct walk *walk, const struct log_tail *after, uint64_t position)
@@ -50,7 +51,7 @@ static int take_frame(struct walk *walk, const struct frame_header *header, cons
 	if (rc == 0 && damaged)
 		rc = tell_damage(walk, &after, walk->scan.position + header->shown.size);
 	if (rc == 0)
-		rc = tell_entries(walk->recovery, after.entry, after.entry, header->shown.term, header->shown.type);
+		rc = tell_entry(walk->recovery, after.entry, header->shown.term, header->shown.type);
 	if (rc == 0)
 		store_scan_step(&walk->scan, header);
 	return rc;
@@ -81,6 +82,7 @@ static int leads_to_goal(struct walk *walk, uint64_t position, const struct log_
 		walk->scan.window = scan.window;
 		if (rc != 0)
 			return rc == -ENODATA ? 0 : rc;
+		walk->committed = MAX(walk->committed, header.shown.commit);
 		store_scan_step(&scan, &header);
 	}
 	/* A misplaced write may have put a copy of the last frames here. */
@@ -164,32 +166,48 @@ static int pass_over(struct walk *walk)
 	if (rc == 0)
 		rc = tell_damage(walk, &after, position);
 	/* The term before the first entry is 0, which Raft would take for a missing entry. */
-	const uint64_t guess = MAX(walk->scan.tail.term, 1);
-	if (rc == 0)
-		rc = tell_entries(recovery, walk->scan.tail.entry + 1, after.entry - 1, guess, LOG_RECORDS);
-	/* The goal knows its term. A log that seemed to end in an earlier one would vote for a candidate that lacks entries. */
-	if (rc == 0)
-		rc = tell_entries(recovery, after.entry, after.entry, MAX(after.term, guess), LOG_RECORDS);
+	uint64_t guess = MAX(walk->scan.tail.term, 1);
+	for (uint64_t entry = walk->scan.tail.entry + 1; rc == 0 && entry <= after.entry; entry++) {
+		/* The goal knows its term. A log that seemed to end in an earlier one would vote for a candidate that
+		 * lacks entries. */
+		const uint64_t known = entry == after.entry ? after.term : 0;
+		const uint64_t expected = expect_term(&recovery->expected, entry);
+		guess = MAX(guess, MAX(known, expected));
+		rc = tell_entry(recovery, entry, guess, LOG_RECORDS);
+	}
 	if (rc != 0)
 		return rc;
+	walk->followed = walk->leads = true;
 	walk->scan.tail = after;
 	walk->scan.position = position;
 	return 0;
 }
 
-/* Returns -ENODATA if the next frame is one that was cut, and is back only because the disk has lost later writes. */
+/* Whether the frame may have been cut, by the rules of recover.h. */
+static bool is_doubtful(const struct walk *walk, const struct log_header *header)
+{
+	const struct recovery *recovery = walk->recovery;
+	const bool forgets = walk->history.dropped[STORE_DROPPED_MAX - 1] != 0;
+	return header->term < expect_term(&recovery->expected, header->entry) ||
+	       store_has_dropped(&walk->history, header->chain) ||
+	       (forgets && header->entry > walk->committed && header->term < recovery->goal.term);
+}
+
+/* Returns -ENODATA if the next frame may be one that was cut, and is back only because the disk has lost later writes. */
 static int expect_current(struct walk *walk)
 {
 	struct frame_header header;
 	const unsigned char *bytes;
-	const struct store_history *history = &walk->history;
-	bool current = true;
-	if (history->dropped[0] == 0)
+	if (walk->leads ||
+	    (!store_was_cut(&walk->history) && walk->recovery->expected.last.term <= walk->scan.tail.term))
 		return 0;
 	int rc = store_scan_header(&walk->scan, &header, &bytes);
-	if (rc == 0 && store_has_dropped(history, header.shown.chain))
-		rc = leads_to_goal(walk, walk->scan.position, &walk->scan.tail, &current);
-	return rc == 0 && !current ? -ENODATA : rc;
+	if (rc != 0 || !is_doubtful(walk, &header.shown))
+		return rc;
+	if (!walk->followed)
+		rc = leads_to_goal(walk, walk->scan.position, &walk->scan.tail, &walk->leads);
+	walk->followed = true;
+	return rc == 0 && !walk->leads && is_doubtful(walk, &header.shown) ? -ENODATA : rc;
 }
 
 /* Takes what stands next. -ENODATA at the end. */
@@ -215,21 +233,12 @@ static int step(struct walk *walk)
 	return rc == -EBADMSG ? -ENODATA : rc;
 }
 
-/* Takes the store's history from its mark, unless that is damaged. */
-static int read_history(struct walk *walk)
-{
-	struct store_mark mark;
-	const int rc = store_read_mark(walk->recovery->disk, walk->recovery->handle, &(struct log_cell){0}, &mark);
-	if (rc == 0)
-		walk->history = mark.history;
-	return rc == -EBADMSG || rc == LOG_CELL_UNREADABLE ? 0 : rc;
-}
-
 int recover(struct recovery *recovery)
 {
 	struct walk walk = {.recovery = recovery};
 	recovery->index = index_create(STORE_FRAMES);
-	int rc = recovery->index == NULL ? -ENOMEM : read_history(&walk);
+	int rc = recovery->index == NULL ? -ENOMEM
+	                                 : store_read_history(recovery->disk, recovery->handle, &walk.history);
 	const uint64_t missed = pages_missed();
 	if (rc == 0)
 		rc = store_scan_begin(&walk.scan, recovery->disk, recovery->handle, &recovery->base, &walk.buffer,

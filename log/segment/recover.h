@@ -3,7 +3,14 @@
  * Up to a goal, the end of what must be there, damage is passed over: where a frame's header is not valid the next one
  * is looked for that leads to the goal by the chain of checksums, so that what stands in between is known exactly, by
  * entries, offsets and bytes of the stream, and everything else keeps its place. Past the goal the first frame that is
- * not valid is the end. A frame that the store's history names as cut is damage, unless it leads to the goal. */
+ * not valid is the end.
+ *
+ * A frame that was cut follows the frames before it like its successor, so only a chain to the goal proves a frame.
+ * Without that proof, a frame is damage if
+ * - its term is lower than the expected one, which is never too high (expect.h); or
+ * - the store's history names it as cut; or
+ * - the history is full, and so may have forgotten it, while no frame says that it is committed, and it is of an
+ *   earlier term than the goal. */
 #ifndef CLOG_LOG_SEGMENT_RECOVER_H
 #define CLOG_LOG_SEGMENT_RECOVER_H
 
@@ -18,8 +25,9 @@ struct recovery {
 	struct log_tail goal;   /* what must be there */
 	uint64_t goal_position; /* of its end, 0 when not known */
 	bool beyond;            /* go on past the goal, to the last valid frame */
-	/* Called for each entry, in order: its term and type; those without a header have LOG_RECORDS, and the term before
-	 * them or 1, unless they are the goal. NULL allowed. Non-zero ends the recovery with that. */
+	struct log_expected expected; /* borrowed: the terms that the log has for the store; zeros if it has none */
+	/* Called for each entry, in order: its term and type; those without a header have LOG_RECORDS, and the lowest term
+	 * that they can have. NULL allowed. Non-zero ends the recovery with that. */
 	int (*entry_cb)(uint64_t entry, uint64_t term, enum log_type type, void *arg);
 	/* Called for each stretch that is damaged. NULL allowed; likewise. */
 	int (*damage_cb)(const struct log_damage *damage, void *arg);

@@ -1,6 +1,6 @@
 /* log/segment/ has the files of one segment: its data (store.c, read through window.c), its index (index.c,
- * index_file.c, runs.c, summary.c), scanning it at a start (recover.c, settle.c), and the log's end (tail.c, end.c,
- * near.c, tear.c).
+ * index_file.c, runs.c, summary.c), scanning it at a start (recover.c, settle.c), telling its frames from cut ones
+ * (expect.c), and the log's end (tail.c, end.c, near.c, tear.c).
  *
  * May use: frame/; reading/lazy.c, which stands in for an index; and reading/read.c and writing/states.c, to check
  * the log's end.
@@ -42,7 +42,7 @@ struct log_segment {
 	struct log_cell mark;    /* the cell, while the store is written */
 	uint64_t marked;         /* the entry that the mark in the head names */
 	struct near near;
-	struct store_history history; /* for its marks */
+	struct store_history history; /* as in its marks */
 	uint64_t mends;          /* counts them: who read it before has seen what is not there any more */
 	struct log_segment *next_dropped;
 	unsigned pins;           /* reads and jobs under way */

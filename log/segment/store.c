@@ -62,6 +62,8 @@ static void decode_extra(const unsigned char *extra, struct store_mark *mark)
 
 void store_note_dropped(struct store_history *history, uint32_t chain)
 {
+	if (chain == STORE_DROPPED_UNNAMED && store_was_cut(history))
+		return;
 	memmove(history->dropped + 1, history->dropped, sizeof history->dropped - sizeof chain);
 	history->dropped[0] = chain;
 }
@@ -72,6 +74,14 @@ bool store_has_dropped(const struct store_history *history, uint32_t chain)
 		if (history->dropped[i] == chain)
 			return true;
 	return false;
+}
+
+int store_read_history(struct log_disk *disk, int handle, struct store_history *history)
+{
+	struct store_mark mark;
+	const int rc = store_read_mark(disk, handle, &(struct log_cell){0}, &mark);
+	*history = rc == 0 ? mark.history : (struct store_history){.dropped = {STORE_DROPPED_UNNAMED}};
+	return rc == -EBADMSG || rc == LOG_CELL_UNREADABLE ? 0 : rc;
 }
 
 int store_read_blank(struct log_disk *disk, int handle, bool *blank)

@@ -29,6 +29,8 @@
 #define STORE_FRAMES 4096u /* position of the first frame */
 #define STORE_MARK 512u    /* position of the mark's cell */
 
+constexpr uint32_t STORE_SECTOR_SIZE = 512; /* bytes that a disk writes or loses as a whole */
+
 /* What follows the frames of a store (end.h). The values are on the disk. */
 enum store_end {
 	STORE_OPEN,       /* nothing, as far as is known */
@@ -39,6 +41,7 @@ enum store_end {
 static_assert(STORE_UNREADABLE == 3, "other versions use these numbers, and the next bit is the flag near");
 
 #define STORE_DROPPED_MAX 4U /* dropped frames that a store's history names */
+constexpr uint32_t STORE_DROPPED_UNNAMED = UINT32_MAX; /* in place of a checksum: frames may have been dropped */
 #define STORE_BLANK_SIZE (32U << 10)
 #define STORE_SLOT_USED 144U /* bytes at the beginning of a mark's slot; zeros follow, up to its checksum */
 
@@ -65,6 +68,14 @@ struct store_mark {
 
 void store_note_dropped(struct store_history *history, uint32_t chain);
 bool store_has_dropped(const struct store_history *history, uint32_t chain);
+
+static inline bool store_was_cut(const struct store_history *history)
+{
+	return history->dropped[0] != 0;
+}
+
+/* Reads the history from the mark. If that is lost, the store may have been cut. Returns the disk's other errors. */
+int store_read_history(struct log_disk *disk, int handle, struct store_history *history);
 /* Finds out whether a store that is about to be used has only zeros. A reused one still has its head. One whose
  * first write was torn may have lost that, so this reads STORE_BLANK_SIZE bytes. */
 int store_read_blank(struct log_disk *disk, int handle, bool *blank);

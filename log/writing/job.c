@@ -2,6 +2,7 @@
 #include "log/writing/job.h"
 
 #include "log/reading/pool.h"
+#include "log/segment/expect.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -49,6 +50,7 @@ void job_destroy(struct log_job *job)
 	free(job->cut);
 	free(job->old);
 	index_destroy(job->index);
+	expect_finish(&job->expected);
 	free(job->damage);
 	free(job->data);
 	free(job->directory.blocks);

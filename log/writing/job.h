@@ -104,6 +104,7 @@ struct log_job {
 	/* JOB_VERIFY, JOB_MEND */
 	struct log_tail goal;
 	uint64_t goal_position;
+	struct log_expected expected; /* the log's terms of the segment, when it began */
 	bool sealed;             /* when it began: the index on the disk is checked too */
 	bool index_flawed;       /* that is damaged, or lacks records that the store has */
 	bool unreadable;         /* as in struct recovery */

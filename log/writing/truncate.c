@@ -5,6 +5,7 @@
  * lowered, and synced; only then are the frames that are gone overwritten, so that no start finds them again. */
 #include "log/pages.h"
 #include "log/segment/end.h"
+#include "log/segment/expect.h"
 #include "log/segment/tail.h"
 #include "log/writing/job.h"
 
@@ -30,7 +31,7 @@ static int tail_after(const struct log *log, const struct log_segment *segment, 
 	ssize_t count = pages_read(log->disk, segment->handle, bytes, sizeof bytes, position, true);
 	if (count < 0)
 		return (int)count;
-	if (count != sizeof bytes || frame_decode_header(bytes, &header) != 0 || header.shown.entry != entry)
+	if (count != sizeof bytes || expect_header(bytes, entry, log_term(log, entry), &header) != 0)
 		return -EBADMSG;
 	*tail = (struct log_tail){.next_offset = header.shown.first_offset, .stream_size = header.shown.stream_size};
 	frame_advance(&header, tail);
@@ -135,6 +136,8 @@ static int truncate_log(struct log *log, uint64_t entry, struct log_job *job)
 	}
 	/* The wipe ends with a whole slot, since the rest of an old near cell would pass for damage. */
 	job->store_size = MIN(roundup(segment->position + FRAME_HEADER_SIZE, LOG_CELL_SLOT_SIZE), segment->there);
+	if (written)
+		segment->index->cut_count = MAX(segment->index->cut_count, segment->index->record_count);
 	drop_pending(log, entry);
 	cut_segment(log, segment, &tail);
 	job->cell = segment->mark;
@@ -227,8 +230,8 @@ static int note_dropped(struct log_job *job)
 	unsigned char bytes[FRAME_HEADER_SIZE] = {0};
 	struct frame_header header;
 	const ssize_t count = pages_read(job->disk, job->handle, bytes, sizeof bytes, job->mark.position, true);
-	if (frame_decode_header(bytes, &header) == 0)
-		store_note_dropped(&job->mark.history, header.shown.chain);
+	store_note_dropped(&job->mark.history,
+	                   frame_decode_header(bytes, &header) == 0 ? header.shown.chain : STORE_DROPPED_UNNAMED);
 	return count < 0 ? (int)count : 0;
 }
 
@@ -245,8 +248,8 @@ static int lower_mark(struct log_job *job, const char *path)
 	}
 	if (rc == 0)
 		rc = pages_write(disk, job->handle, zeros, sizeof zeros, job->mark.position);
-	/* A blank store stays so (segment/tear.h). */
-	if (rc == 0 && job->mark.history.blank)
+	/* A blank store stays so (segment/tear.h). In any store, a torn write must not be completed by cut records. */
+	if (rc == 0)
 		rc = store_write_zeros(disk, job->handle, job->mark.position + sizeof zeros, job->store_size);
 	if (rc == 0)
 		rc = disk->sync(disk, job->handle);

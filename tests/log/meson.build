@@ -6,7 +6,7 @@ test_log_lib = static_library('test_log',
   dependencies: [test_disk_dep, log_dep, cmocka_dep])
 test_log_dep = declare_dependency(link_with: test_log_lib, dependencies: [test_disk_dep, log_dep, cmocka_dep])
 
-foreach place : ['append', 'cell', 'crash', 'crc', 'repair/damage', 'repair/end', 'disk', 'failed_sync', 'fault', 'repair/flip', 'frame', 'full', 'frame_session', 'install',
+foreach place : ['append', 'cell', 'crash', 'crc', 'repair/damage', 'repair/end', 'repair/expect', 'disk', 'failed_sync', 'fault', 'repair/flip', 'frame', 'full', 'frame_session', 'install',
                 'install_crash', 'jobs', 'join', 'near', 'repair/tear', 'repair/mend', 'repair/mend_crash', 'open', 'repair/open_damage', 'query', 'random', 'range',
                 'read', 'repair/read_damage', 'read_wait', 'reserve', 'repair/salvage', 'repair/scrub', 'state', 'stream', 'trim', 'trim_fault',
                 'truncate', 'truncate_crash', 'truncate_fault', 'repair/verify', 'repair/verify_fault', 'archive', 'compress', 'pool/evicted', 'pool/evicted_pack', 'gather', 'headroom', 'lazy', 'views', 'repair/views_damage']
