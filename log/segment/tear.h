@@ -26,6 +26,22 @@
 
 #include "log/state.h"
 
+/* What a start finds after the valid frames, as bits. */
+enum tear_fact {
+	TEAR_INTENDED = 1 << 0,     /* the mark tells of a write there */
+	TEAR_HEADER = 1 << 1,       /* the next frame's header is valid */
+	TEAR_ONE_BIT = 1 << 2,      /* flipping one bit makes the frame valid, or its header; */
+	TEAR_BIT_IN_ZEROS = 1 << 3, /* but the frame has only zeros in that bit's sector */
+	TEAR_UNWRITTEN = 1 << 4,    /* a sector of the wrong part may have its old bytes */
+	TEAR_MARK_FLAWED = 1 << 5,  /* a slot of the mark is damaged */
+	TEAR_AFTER_DAMAGE = 1 << 6, /* the frame before is */
+	TEAR_ALL_FACTS = (1 << 7) - 1,
+};
+
+enum tear_verdict { TEAR_NO_WRITE, TEAR_TORN, TEAR_DAMAGED };
+
+/* Looks the facts up in the table of cases. */
+[[nodiscard]] enum tear_verdict tear_verdict(unsigned facts);
 /* Judges what follows the valid frames of the last store, whose latest mark is given. Sets log->last_write, and notes a
  * dropped frame in the segment's history. -ENOMEM, or the disk's error. Blocks. */
 int tear_judge(struct log *log, struct log_segment *segment, const struct store_mark *latest);

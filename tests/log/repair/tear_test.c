@@ -10,7 +10,7 @@
 
 #include <cmocka.h>
 
-#include "log/state.h"
+#include "log/segment/tear.h"
 #include "tests/log/fixture/damage.h"
 #include "tests/log/fixture/outcomes.h"
 #include "tests/log/fixture/subject.h"
@@ -307,6 +307,42 @@ static void and_after_a_cut(void **state)
 	assert_int_equal(start(with_garbage(last.begin + 200, 64)), DAMAGED);
 }
 
+/* The checksums of the cut records would fit the frame that replaces them. */
+static void a_cut_leaves_no_records_in_a_reused_store_either(void **state)
+{
+	reuse_store();
+	write_round(1, 100, 1);
+	cut_last_round();
+	assert_true(are_zeros(memory_disk_bytes(disk, last.path, &(size_t){0}) + last.begin, last.end - last.begin));
+}
+
+/* What tear.h says, without a table. */
+static enum tear_verdict by_the_rules(unsigned facts)
+{
+	const bool intended = facts & TEAR_INTENDED, flawed = facts & TEAR_MARK_FLAWED;
+	const bool rule_1 = (facts & TEAR_ONE_BIT) && !(facts & TEAR_BIT_IN_ZEROS);
+	const bool rule_2 = !(facts & TEAR_UNWRITTEN);
+	const bool rule_3 = intended && (flawed || (facts & TEAR_AFTER_DAMAGE));
+	const bool looks_like_a_frame = facts & (TEAR_HEADER | TEAR_ONE_BIT);
+	if (!intended && !looks_like_a_frame && !(flawed && rule_2))
+		return TEAR_NO_WRITE;
+	return rule_1 || rule_2 || rule_3 ? TEAR_DAMAGED : TEAR_TORN;
+}
+
+static void every_combination_of_facts_has_its_verdict(void **state)
+{
+	unsigned counts[TEAR_DAMAGED + 1] = {0};
+	for (unsigned facts = 0; facts <= TEAR_ALL_FACTS; facts++) {
+		if ((facts & TEAR_BIT_IN_ZEROS) && !(facts & TEAR_ONE_BIT))
+			continue;
+		const enum tear_verdict verdict = tear_verdict(facts);
+		if (verdict != by_the_rules(facts))
+			fail_msg("the facts %#x give the verdict %d", facts, verdict);
+		counts[verdict]++;
+	}
+	assert_true(counts[TEAR_NO_WRITE] > 0 && counts[TEAR_TORN] > 0 && counts[TEAR_DAMAGED] > 0);
+}
+
 static void a_store_whose_first_write_was_torn_is_not_blank(void **state)
 {
 	static unsigned char bytes[3 * PAGE];
@@ -383,6 +419,8 @@ int main(void)
 		TEST(a_start_moves_the_mark_over_the_frames_that_it_keeps),
 		TEST(a_store_stays_blank_after_a_tear),
 		TEST(and_after_a_cut),
+		TEST(a_cut_leaves_no_records_in_a_reused_store_either),
+		cmocka_unit_test(every_combination_of_facts_has_its_verdict),
 		TEST(a_store_whose_first_write_was_torn_is_not_blank),
 		TEST(a_check_of_the_running_log_finds_a_cut_frame_that_is_back),
 		TEST(a_cut_frame_that_the_disk_brings_back_is_damage),
