@@ -10,12 +10,10 @@ void schedule_alien(struct sim *sim)
 	struct node *node = sim_any_up(sim);
 	if (node == NULL || look_machine(node->cluster)->cluster == 0)
 		return;
-	struct message message = {.type = types[world_between(world, 0, 2)],
-	                          .from = world_between(world, 1, UINT32_MAX),
-	                          .cluster = world_between(world, 1, UINT32_MAX),
-	                          .term = look_term(node->cluster) + world_between(world, 1, 4),
-	                          .start = 1,
-	                          .number = 1};
+	struct message message = {.type = types[world_between(world, 0, 2)], .start = 1, .number = 1};
+	message.from = world_between(world, 1, UINT32_MAX);
+	message.cluster = world_between(world, 1, UINT32_MAX);
+	message.term = look_term(node->cluster) + world_between(world, 1, 4);
 	if (message.type == MESSAGE_APPEND)
 		message.append = (struct message_append){.commit = UINT32_MAX};
 	if (message.type == MESSAGE_VOTE)
