@@ -135,8 +135,10 @@ static bool make_bytes(struct node *node, const char *path, enum harm harm, size
 		memset(bytes, 0, size);
 	for (size_t i = 0; harm == GARBAGE && i < size; i++)
 		bytes[i] ^= (unsigned char)world_between(world, 1, 255);
-	if (harm == FLIP)
-		bytes[world_between(world, 0, size - 1)] ^= 1U << world_between(world, 0, 7);
+	if (harm == FLIP) {
+		const unsigned bit = 1U << world_between(world, 0, 7);
+		bytes[world_between(world, 0, size - 1)] ^= bit;
+	}
 	return true;
 }
 
