@@ -146,8 +146,8 @@ static void commit(struct sim *sim, struct node *node)
 	                                    .name = world_chance(&sim->world, 600) ? "g" : "r",
 	                                    .commit.holds = coordinator->has_members,
 	                                    .commit.term = state.term,
-	                                    .commit.rows = coordinator->rows,
-	                                    .commit.count = world_between(&sim->world, 1, COORDINATOR_ROWS_MAX)};
+	                                    .commit.rows = coordinator->rows};
+	command->commit.count = world_between(&sim->world, 1, COORDINATOR_ROWS_MAX);
 	for (size_t i = 0; i < command->commit.count; i++) {
 		coordinator->rows[i] = draw_row(node, command->name);
 		if (coordinator->rows[i].offset < SERVICE_COMMIT_RESET)

@@ -164,9 +164,8 @@ static void command(struct node *node)
 	struct service_command asked = {.log = sim->check.readers[id].log, .reader = id};
 	if (dice < 15 && sim->check.readers_asked < CHECK_READERS_MAX / 2) {
 		sim->check.readers_asked++;
-		asked = (struct service_command){.kind = SERVICE_CREATE_READER,
-		                                 .log = schedule_log(node),
-		                                 .name = names[world_between(world, 0, 1)]};
+		asked = (struct service_command){.kind = SERVICE_CREATE_READER, .log = schedule_log(node)};
+		asked.name = names[world_between(world, 0, 1)];
 	} else if (dice < 20) {
 		asked.kind = SERVICE_REMOVE_READER;
 	} else if (dice < 40 && (sim->worker_count == 0 || id % 2 == 0)) {

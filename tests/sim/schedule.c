@@ -55,8 +55,8 @@ static void delay(struct sim *sim)
 	struct world *world = &sim->world;
 	unsigned from = (unsigned)world_between(world, 0, sim->node_count - 1);
 	unsigned to = (unsigned)world_between(world, 0, sim->node_count - 1);
-	trouble_link(sim, from, to, world_between(world, 10 * WORLD_MS, WORLD_SECOND),
-	             world_between(world, 100 * WORLD_MS, 3 * WORLD_SECOND));
+	const uint64_t lasts_us = world_between(world, 100 * WORLD_MS, 3 * WORLD_SECOND);
+	trouble_link(sim, from, to, world_between(world, 10 * WORLD_MS, WORLD_SECOND), lasts_us);
 	sim_count(sim, FAULT_DELAY);
 }
 

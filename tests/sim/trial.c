@@ -467,8 +467,9 @@ bool trial_start(struct sim *sim)
 	struct trial *trial = &sim->trial;
 	if (trial->begun || !sim_checks(sim, SIM_CHECK_PROGRESS) || !all_well(sim))
 		return false;
+	const enum fault fault = draw(sim);
 	*trial = (struct trial){.begun = true,
-	                        .fault = draw(sim),
+	                        .fault = fault,
 	                        .healthy = (1u << sim->node_count) - 1,
 	                        .since_us = world->now_us,
 	                        .least_us = world->now_us + world_between(world, SECONDS(3), SECONDS(8)),

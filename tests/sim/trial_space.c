@@ -333,9 +333,8 @@ void trial_space_start(struct sim *sim)
 	const enum trial_way last = sim->holder_count > 0 ? TRIAL_BY_READER : TRIAL_BY_RETENTION;
 	struct trial_space *space = &sim->trial.space;
 	sim->trial.healthy = 0;
-	*space = (struct trial_space){.filling = true,
-	                              .way = (enum trial_way)world_between(world, 0, last),
-	                              .full_ticks = world_chance(world, 300) ? 120 : 10};
+	*space = (struct trial_space){.filling = true, .way = (enum trial_way)world_between(world, 0, last)};
+	space->full_ticks = world_chance(world, 300) ? 120 : 10;
 	if (features_on(sim, FEATURE_WORKERS) && world_chance(world, 650))
 		space->way = TRIAL_BY_WORKERS;
 	if (features_on(sim, FEATURE_COMPACT) && world_chance(world, 700))

@@ -281,10 +281,10 @@ static void begin(struct locker *locker, struct node *node)
 	locker->lock = (struct service_lock){.log = any_log(locker->sim),
 	                                     .key = {"counter", 7},
 	                                     .mode = SERVICE_LOCK_EXCLUSIVE,
-	                                     .token = dice_next(&world->dice) | 1,
-	                                     .holder.pid = (uint32_t)dice_next(&world->dice) | 1,
-	                                     .machine = "machine",
-	                                     .waits = locker->owes || world_chance(world, 700)};
+	                                     .machine = "machine"};
+	locker->lock.token = dice_next(&world->dice) | 1;
+	locker->lock.holder.pid = (uint32_t)dice_next(&world->dice) | 1;
+	locker->lock.waits = locker->owes || world_chance(world, 700);
 	if (world_chance(world, 300))
 		locker->lock.mode = world_chance(world, 600) ? SERVICE_LOCK_SHARED : SERVICE_LOCK_CREATION;
 	locker->step = LOCKER_ASKING;

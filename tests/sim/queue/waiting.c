@@ -166,13 +166,12 @@ static void fire_listing(void *arg, uint64_t token)
 	const uint32_t id = holder_any_reader(sim);
 	const struct check_reader *reader = &sim->check.readers[id];
 	if (node != NULL && !node_asleep(node) && holder_knows(node, id) &&
-	    (sim->schedule.calm || !sim->schedule.hushed))
-		ask(node,
-		    (struct service_command){
-			    .kind = world_chance(world, 700) ? SERVICE_FIND_WAITING : SERVICE_FIND_FAILING,
-			    .reader = id,
-			    .failing_from = world_chance(world, 700) ? 0 : reader->offset + world_between(world, 0, 8)},
-		    on_listing);
+	    (sim->schedule.calm || !sim->schedule.hushed)) {
+		struct service_command command = {
+			.kind = world_chance(world, 700) ? SERVICE_FIND_WAITING : SERVICE_FIND_FAILING, .reader = id};
+		command.failing_from = world_chance(world, 700) ? 0 : reader->offset + world_between(world, 0, 8);
+		ask(node, command, on_listing);
+	}
 	world_after(world, world_between(world, 1, 2 * SECOND_US), fire_listing, sim, token);
 }
 

@@ -77,9 +77,9 @@ static void ask(struct worker *worker, bool again)
 		return;
 	if (!again) {
 		const bool stays = sim->schedule.calm && check_reader_exists(sim, take->reader);
-		*take = (struct service_take){.reader = stays ? take->reader : choose_reader(sim),
-		                              .token = dice_next(&sim->world.dice) | 1,
-		                              .at_once = !sim->schedule.calm && world_chance(&sim->world, 100)};
+		*take = (struct service_take){.reader = stays ? take->reader : choose_reader(sim)};
+		take->token = dice_next(&sim->world.dice) | 1;
+		take->at_once = !sim->schedule.calm && world_chance(&sim->world, 100);
 		worker->asked_us = sim->world.now_us;
 		worker->floor = sim->check.logs[sim->check.readers[take->reader].log].acknowledged;
 	}
