@@ -9,6 +9,7 @@ import os
 import subprocess
 import sys
 
+import draws
 import rules
 from source import Source
 
@@ -53,7 +54,8 @@ def check_tree(root):
         with open(os.path.join(root, path), "rb") as file:
             breaches = sorted(check_file(path, file.read(), sources))
         found += [f"{path}:{line}: {sentence}" for line, sentence in breaches]
-    return [*found, *rules.folders(paths), *rules.system_tests(paths), *rules.sub_folders(sources)], len(paths)
+    found += [*rules.folders(paths), *rules.system_tests(paths), *rules.sub_folders(sources), *draws.unordered(sources)]
+    return found, len(paths)
 
 
 def main():

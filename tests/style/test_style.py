@@ -383,6 +383,23 @@ class Rules(unittest.TestCase):
         for path in ("log/new/a.c", "log/frame/a.c"):
             self.assertIn("needs a main header", self.breaches({path: "int a;\n"})[0])
 
+    def test_the_compiler_chooses_the_order_of_no_two_draws(self):
+        def found(statement, path="tests/sim/a.c"):
+            others = "int roll(void)\n{\n\treturn dice_next();\n}\nstruct host host = {.random = roll};\n" \
+                     "static int own(void)\n{\n\treturn roll();\n}\n"
+            return self.breaches({path: f"void f(void)\n{{\n\t{statement}\n}}", "tests/disk/b.c": others})
+
+        for statement in ("g(roll(), 1, roll());", "a = roll() + 2 * (b ? roll() : 0);", "a[roll()] ^= b ? 0 : roll();",
+                          "a = (struct a){.b = roll(), .c = {roll()}};", "int a[] = {roll(), host->random()};",
+                          "if (roll() < g(dice_next())) a = 1;", "return MIN(roll(), roll());", "(*g)(roll(), roll());"):
+            self.assertEqual([line.split(" ")[0] for line in found(statement)], ["tests/sim/a.c:3:"], statement)
+        for statement in ("roll(); roll();", "int a = roll(), b = roll();", "g(roll() ? roll() : roll(), h());",
+                          "a = roll() && (roll() || roll());", "roll(roll());", "if (roll()) a[roll()] = 1;",
+                          "for (a = roll(); roll(); roll()) { roll(); } roll();", "return (roll(), roll());",
+                          "if (a) { if (b) { roll(); } } else { roll(); }", "g(own(), own());"):
+            self.assertEqual(found(statement), [], statement)
+        self.assertEqual(found("g(roll(), roll());", "tests/log/a.c"), [])
+
     def test_hosts_and_paths(self):
         host, path = "deb.debian" ".org", "/wo" "rk/main"
         self.assert_breach("dev/deps", f"#!/bin/sh\necho http://{host}/debian\n", 2, host)
