@@ -1,5 +1,6 @@
 #include "tests/disk/dice.h"
 
+#include <endian.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -58,12 +59,14 @@ bool dice_once_in(struct dice *dice, unsigned in)
 void dice_fill(struct dice *dice, void *data, size_t size)
 {
 	unsigned char *bytes = data;
-	uint64_t word = 0;
-	size_t i;
+	uint64_t word;
 
-	for (i = 0; i < size; i++) {
-		if (i % sizeof word == 0)
-			word = dice_next(dice);
-		bytes[i] = (unsigned char)(word >> (8 * (i % sizeof word)));
+	for (; size >= sizeof word; bytes += sizeof word, size -= sizeof word) {
+		word = htole64(dice_next(dice));
+		memcpy(bytes, &word, sizeof word);
+	}
+	if (size > 0) {
+		word = htole64(dice_next(dice));
+		memcpy(bytes, &word, size);
 	}
 }

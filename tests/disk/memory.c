@@ -102,7 +102,8 @@ static void memory_close(struct log_disk *door, int handle)
 		disk->files[open->file]->locked_by = -1;
 	open->open = false;
 	disk->open_handles--;
-	memory_sweep(disk);
+	if (disk->has_unnamed)
+		memory_sweep(disk);
 	memory_end(disk, 0);
 }
 

@@ -57,11 +57,12 @@ void memory_sweep(struct memory_disk *disk)
 		used[disk->durable_names.items[i].file + 1] = true;
 	for (i = 0; i < disk->change_count; i++)
 		used[disk->changes[i].file + 1] = true;
+	disk->has_unnamed = false;
 	for (i = 0; i < disk->handle_count; i++)
-		if (disk->handles[i].open)
-			used[disk->handles[i].file + 1] = true;
+		if (disk->handles[i].open && !used[disk->handles[i].file + 1])
+			disk->has_unnamed = used[disk->handles[i].file + 1] = true;
 	for (i = 0; i < disk->file_count; i++) {
-		if (!used[i + 1]) {
+		if (!used[i + 1] && disk->files[i] != NULL) {
 			memory_file_destroy(disk->files[i]);
 			disk->files[i] = NULL;
 		}

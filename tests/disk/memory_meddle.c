@@ -1,5 +1,6 @@
 #include <assert.h>
 #include <fcntl.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "tests/disk/memory_state.h"
@@ -34,17 +35,18 @@ void memory_disk_set_resident(struct memory_disk *disk, size_t size, unsigned re
 
 uint64_t memory_disk_used(const struct memory_disk *disk)
 {
+	bool *kept = memory_allocate(nullptr, (disk->file_count + 1) * sizeof *kept); /* the first is for folders */
 	uint64_t used = 0;
 
-	for (size_t i = 0; i < disk->file_count; i++) {
-		bool kept = false;
-
-		for (size_t k = 0; k < disk->names.count && !kept; k++)
-			kept = disk->names.items[k].file == (int)i;
-		for (size_t k = 0; k < disk->handle_count && !kept; k++)
-			kept = disk->handles[k].open && disk->handles[k].file == (int)i;
-		used += kept ? disk->files[i]->size : 0;
-	}
+	memset(kept, 0, (disk->file_count + 1) * sizeof *kept);
+	for (size_t i = 0; i < disk->names.count; i++)
+		kept[disk->names.items[i].file + 1] = true;
+	for (size_t i = 0; i < disk->handle_count; i++)
+		if (disk->handles[i].open)
+			kept[disk->handles[i].file + 1] = true;
+	for (size_t i = 0; i < disk->file_count; i++)
+		used += kept[i + 1] ? disk->files[i]->size : 0;
+	free(kept);
 	return used;
 }
 

@@ -2,15 +2,26 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "tests/disk/memory_state.h"
 
+/* Paths share long prefixes, so a search compares this first. */
+static uint32_t hash_of(const char *path)
+{
+	uint32_t hash = 0;
+
+	for (; *path != '\0'; path++)
+		hash = hash * 31 + (unsigned char)*path;
+	return hash;
+}
+
 struct memory_name *memory_names_find(const struct memory_names *names, const char *path)
 {
-	size_t i;
+	const uint32_t hash = hash_of(path);
 
-	for (i = 0; i < names->count; i++)
-		if (strcmp(names->items[i].path, path) == 0)
+	for (size_t i = 0; i < names->count; i++)
+		if (names->items[i].hash == hash && strcmp(names->items[i].path, path) == 0)
 			return &names->items[i];
 	return NULL;
 }
@@ -24,6 +35,7 @@ void memory_names_put(struct memory_names *names, const char *path, int file)
 		name = &names->items[names->count++];
 		name->stamps = (struct log_stamps){0};
 		snprintf(name->path, sizeof name->path, "%s", path);
+		name->hash = hash_of(name->path);
 	}
 	name->file = file;
 }
@@ -70,11 +82,8 @@ void memory_names_apply(struct memory_names *names, const struct memory_change *
 void memory_folder_of(const char *path, char folder[static MEMORY_PATH_SIZE])
 {
 	const char *slash = strrchr(path, '/');
+	const size_t size = slash == nullptr || slash == path ? 1 : MIN((size_t)(slash - path), MEMORY_PATH_SIZE - 1);
 
-	if (slash == NULL)
-		snprintf(folder, MEMORY_PATH_SIZE, ".");
-	else if (slash == path)
-		snprintf(folder, MEMORY_PATH_SIZE, "/");
-	else
-		snprintf(folder, MEMORY_PATH_SIZE, "%.*s", (int)(slash - path), path);
+	memcpy(folder, slash == nullptr ? "." : path, size);
+	folder[size] = '\0';
 }

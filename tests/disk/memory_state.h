@@ -23,6 +23,7 @@ struct memory_file {
 };
 
 struct memory_name {
+	uint32_t hash; /* of the path */
 	char path[MEMORY_PATH_SIZE];
 	int file; /* its place in the disk's files; MEMORY_FOLDER for a folder */
 	struct log_stamps stamps; /* of a folder */
@@ -59,6 +60,7 @@ struct memory_disk {
 	struct memory_handle *handles;
 	size_t handle_count, next_handle;
 	unsigned open_handles, most_handles;
+	bool has_unnamed; /* the last sweep has spared a file only because it is open */
 	memory_watch_cb watch;
 	void *watch_arg;
 	const char *ignored_sync;
