@@ -26,12 +26,19 @@ struct memory_name *memory_names_find(const struct memory_names *names, const ch
 	return NULL;
 }
 
+static void reserve(struct memory_names *names, size_t capacity)
+{
+	names->items = memory_allocate(names->items, capacity * sizeof *names->items);
+	names->capacity = capacity;
+}
+
 void memory_names_put(struct memory_names *names, const char *path, int file)
 {
 	struct memory_name *name = memory_names_find(names, path);
 
 	if (name == NULL) {
-		names->items = memory_allocate(names->items, (names->count + 1) * sizeof *names->items);
+		if (names->count == names->capacity)
+			reserve(names, 2 * names->count + 1);
 		name = &names->items[names->count++];
 		name->stamps = (struct log_stamps){0};
 		snprintf(name->path, sizeof name->path, "%s", path);
@@ -52,7 +59,7 @@ void memory_names_remove(struct memory_names *names, const char *path)
 
 void memory_names_copy(struct memory_names *names, const struct memory_names *from)
 {
-	names->items = memory_allocate(names->items, (from->count + 1) * sizeof *names->items);
+	reserve(names, from->count + 1);
 	if (from->count > 0)
 		memcpy(names->items, from->items, from->count * sizeof *names->items);
 	names->count = from->count;

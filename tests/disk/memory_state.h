@@ -32,7 +32,7 @@ struct memory_name {
 
 struct memory_names {
 	struct memory_name *items;
-	size_t count;
+	size_t count, capacity;
 };
 
 /* A change of names that is not durable yet. */

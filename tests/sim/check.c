@@ -384,16 +384,16 @@ static void check_leader(struct node *node)
 void check_member(struct node *node)
 {
 	struct sim *sim = node->sim;
-	struct log_stat stat;
+	struct log_tail base;
 	struct service_state state;
 	struct service_log shown;
 	if (look_leads(node->cluster))
 		check_leader(node);
 	excuses_look(node);
 	uint64_t commit = look_commit(node->cluster);
-	log_stat(look_log(node->cluster), &stat);
-	if (node->checked + 1 < stat.first_entry)
-		node->checked = stat.first_entry - 1;
+	log_base(look_log(node->cluster), &base);
+	if (node->checked < base.entry)
+		node->checked = base.entry;
 	while (node->checked < commit && !world_broken(&sim->world)) {
 		/* What has rotted here and nobody else was seen to commit waits until another shows it, or it is mended. */
 		if (!check_entry(node, node->checked + 1) &&
@@ -413,7 +413,7 @@ void check_member(struct node *node)
 	if (sim_checks(sim, SIM_CHECK_HEALTH) && shares_judge(sim, SHARE_NOT_DAMAGED, excuses_harmed(node)) &&
 	    state.condition == SERVICE_DAMAGED)
 		world_break(&sim->world, "%s says that it is damaged, and nothing has rotted", node->name);
-	check_settings(node);
+	check_settings(node, &state);
 	check_logs(node);
 }
 

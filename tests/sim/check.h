@@ -442,7 +442,7 @@ void check_producers_finish(struct check *check);
 /* An entry was taken in by the truth's machine. */
 void check_settings_taken(struct sim *sim);
 /* What the member holds for the settings is what the entries that it has applied made of them. */
-void check_settings(struct node *node);
+void check_settings(struct node *node, const struct service_state *state);
 /* It has answered a change of them, made by that entry. */
 void check_set(struct node *node, uint64_t entry);
 void check_settings_finish(struct check *check);

@@ -47,24 +47,22 @@ static bool same(struct node *node, const struct settings *table)
 	return true;
 }
 
-void check_settings(struct node *node)
+void check_settings(struct node *node, const struct service_state *state)
 {
 	struct sim *sim = node->sim;
-	struct service_state state;
 	uint64_t applied = look_applied(node->cluster);
-	service_state(node->service, &state);
-	if (!state.settings_known || applied > sim->check.last)
+	if (!state->settings_known || applied > sim->check.last)
 		return;
 	const struct settings *table = table_at(&sim->check, applied);
 	uint64_t entry = settings_entry(table);
 	/* From its start on it goes by what its log had then, which may come to nothing. */
-	if (state.settings_entry > applied && state.settings_entry <= node->opened_entry)
+	if (state->settings_entry > applied && state->settings_entry <= node->opened_entry)
 		return;
-	if (state.settings_entry != entry || !same(node, table))
+	if (state->settings_entry != entry || !same(node, table))
 		world_break(&sim->world,
 		            "%s has applied entry %" PRIu64 " and goes by the settings of entry %" PRIu64
 		            "; those of entry %" PRIu64 " are in force",
-		            node->name, applied, state.settings_entry, entry);
+		            node->name, applied, state->settings_entry, entry);
 }
 
 void check_set(struct node *node, uint64_t entry)
