@@ -279,6 +279,7 @@ static void take(struct node *node, const struct log_frame *frame, uint64_t hash
 		            header->entry, header->term, check->entries[check->last].term);
 	check->entries[++check->last] = (struct check_entry){.hash = hash,
 	                                                     .term = header->term,
+	                                                     .time_ns = header->time_ns,
 	                                                     .seen_us = sim->world.now_us,
 	                                                     .seen_late = header->entry <= sim->excuses.hidden_entry};
 	world_mix(&sim->world, hash);

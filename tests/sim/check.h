@@ -89,6 +89,7 @@ struct check_entry {
 	uint64_t term;
 	uint64_t members_entry; /* the last change of members up to it */
 	uint32_t size;          /* of its frame */
+	uint64_t time_ns;       /* its timestamp */
 	uint64_t seen_us; /* when the checker saw it committed */
 	bool seen_late;   /* damage had hidden it for a while */
 };

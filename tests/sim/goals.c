@@ -3,6 +3,7 @@
 #include <inttypes.h>
 #include <stdarg.h>
 #include <stdio.h>
+#include <sys/param.h>
 
 #include "log/writing/job.h"
 #include "tests/sim/look.h"
@@ -37,6 +38,18 @@ uint64_t goals_fetch_progress(const struct sim *sim)
 	for (const struct node *node = sim->nodes; node < sim->nodes + sim->node_count; node++)
 		lacking += node_up(node) ? look_fetches(node->cluster) : 0;
 	return lacking > 0 ? UINT64_MAX - lacking : 0;
+}
+
+bool goals_scrub(struct sim *sim, unsigned node, uint64_t position)
+{
+	struct scrub_goal *scrub = &sim->goals.scrubs[node];
+	struct goal *goal = &sim->goals.members[node];
+	scrub->passes += position < scrub->position;
+	const bool advances = position != scrub->position && scrub->passes <= 1;
+	scrub->position = position;
+	if (advances)
+		goal->waited_us = MIN(goal->waited_us, sim->goals.bound_us - GOALS_SCRUB_US);
+	return advances;
 }
 
 bool goals_readers(struct sim *sim, unsigned nodes, uint64_t entry)

@@ -5,12 +5,19 @@
 
 #include "tests/sim/check.h"
 #include "tests/sim/net.h"
+#include "tests/sim/world.h"
 
 #define GOALS_TICK_US (100 * (uint64_t)WORLD_MS) /* between two looks at a goal */
+constexpr uint64_t GOALS_SCRUB_US = 10 * (uint64_t)WORLD_SECOND; /* more than a scrub rests between two passes */
 
 struct goal {
 	uint64_t progress;  /* the most so far */
 	uint64_t waited_us; /* since that grew, while the goal was open */
+};
+
+struct scrub_goal {
+	uint64_t position; /* look_scrubbed at the last tick */
+	unsigned passes;   /* that have begun while the goal was open */
 };
 
 struct goals {
@@ -20,6 +27,7 @@ struct goals {
 	struct goal logs[CHECK_LOGS_MAX];
 	struct goal readers[CHECK_READERS_MAX];
 	struct goal members[NET_NODES_MAX];
+	struct scrub_goal scrubs[NET_NODES_MAX];
 };
 
 /* Sets all clocks to zero. */
@@ -31,6 +39,11 @@ void goals_wait(struct sim *sim, struct goal *goal, uint64_t progress, const cha
 /* Grows as the members lack fewer of the records that they fetch for a snapshot. Packs are tiny here, and each takes
  * its syncs, so that may last longer than the bound. */
 uint64_t goals_fetch_progress(const struct sim *sim);
+/* Call it at each tick at which a member waits for its scrub to reach a file. The scrub pauses after each file, and a
+ * pass leaves out those that are newer than itself, so with hundreds of files that takes longer than the bound.
+ * Each step up to the end of the next pass therefore leaves the member's goal at least GOALS_SCRUB_US. Returns whether
+ * there was such a step. */
+bool goals_scrub(struct sim *sim, unsigned node, uint64_t position);
 /* Waits for each reader that check_reader_lags names. True if there is none. */
 bool goals_readers(struct sim *sim, unsigned nodes, uint64_t entry);
 /* Waits for passes to compact the log up to the offset. True if they have. */

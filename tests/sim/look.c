@@ -308,6 +308,12 @@ bool look_sealed(const struct cluster *cluster)
 	       !log_scrub_urgent(cluster->log, &place);
 }
 
+uint64_t look_scrubbed(const struct cluster *cluster)
+{
+	const struct log_scrub_place *place = &cluster->scrub.pass.place;
+	return (uint64_t)place->stage << 56 | place->number;
+}
+
 bool look_holder(const struct cluster *cluster, uint32_t reader, uint64_t *token, uint32_t *pid)
 {
 	struct service_holder holder;

@@ -103,6 +103,8 @@ bool look_was_refused(const struct cluster *cluster);
 bool look_reclaim_ready(const struct cluster *cluster);
 /* Whether no index and no copy of a state is still to be written. Until then some bytes exist only once. */
 bool look_sealed(const struct cluster *cluster);
+/* How far the scrub's pass has come: a number that grows until the next pass begins. */
+uint64_t look_scrubbed(const struct cluster *cluster);
 /* Gives the token of a reader's holder, and the process that the member names for it. False if it names none. */
 bool look_holder(const struct cluster *cluster, uint32_t reader, uint64_t *token, uint32_t *pid);
 /* Has it fail, as by its disk: every append is answered, and it may be closed once nothing is out. */

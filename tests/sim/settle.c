@@ -1,4 +1,5 @@
 #include <inttypes.h>
+#include <sys/param.h>
 
 #include "tests/sim/look.h"
 #include "tests/sim/sim.h"
@@ -82,6 +83,13 @@ static bool probes_succeeded(const struct sim *sim)
 	return sim->check.append_count > sim->probes;
 }
 
+/* Whether the member has rot that it has not found yet. */
+static bool awaits_scrub(const struct node *node)
+{
+	return node_up(node) && !look_probation(node->cluster) &&
+	       (schedule_flawed(node) || (schedule_damaged(node) && !look_damaged(node->cluster)));
+}
+
 static void await_goals(struct sim *sim)
 {
 	const struct machine_members *members = &sim->check.machine.members;
@@ -93,8 +101,11 @@ static void await_goals(struct sim *sim)
 			goals_pass(sim, id, sim->check.logs[id].pass_asked);
 	for (size_t i = 0; i < members->count; i++) {
 		const struct node *node = check_find(sim, members->members[i].id);
-		if (node != NULL && !check_recovered(sim, &members->members[i], &why))
-			goals_wait(sim, &sim->goals.members[node->index], 0, "%s (%s)", why, node->name);
+		if (node == NULL || check_recovered(sim, &members->members[i], &why))
+			continue;
+		if (awaits_scrub(node) && goals_scrub(sim, node->index, look_scrubbed(node->cluster)))
+			sim->settle_by_us = MAX(sim->settle_by_us, sim->world.now_us + GOALS_SCRUB_US);
+		goals_wait(sim, &sim->goals.members[node->index], 0, "%s (%s)", why, node->name);
 	}
 }
 

@@ -6,6 +6,7 @@
 #include <stddef.h>
 #include <stdint.h>
 #include <stdlib.h>
+#include <sys/param.h>
 
 #include <cmocka.h>
 
@@ -117,6 +118,61 @@ static void a_busy_queue_does_not_excuse_a_starved_one(void **state)
 	}
 	assert_string_equal(sim.world.broken.text, "test: after 1 s reader 2 is still at 0");
 	assert_int_equal(busy->offset, 22);
+}
+
+/* After how many seconds a member's goal fails, if its scrub takes a step at each tick, and stops after `steps`. */
+static uint64_t scrub_fails_after_s(uint64_t files, uint64_t steps)
+{
+	static struct sim sim;
+	uint64_t tick = 0;
+	memset(&sim, 0, sizeof sim);
+	goals_start(&sim, "test", 120 * (uint64_t)WORLD_SECOND);
+	for (; !world_broken(&sim.world); tick++) {
+		goals_scrub(&sim, 0, MIN(tick, steps) % files);
+		goals_wait(&sim, &sim.goals.members[0], 0, "a flaw stays");
+	}
+	return tick * GOALS_TICK_US / WORLD_SECOND;
+}
+
+static void a_scrub_has_time_for_the_rest_of_its_pass_and_one_more(void **state)
+{
+	assert_int_equal(scrub_fails_after_s(100, UINT64_MAX), 120);
+	assert_int_equal(scrub_fails_after_s(700, UINT64_MAX), 2 * 70 + 10);
+	assert_int_equal(scrub_fails_after_s(700, 1000), 120);
+}
+
+/* ---- Clocks ---- */
+
+constexpr int64_t SECOND_NS = 1000000000;
+
+static void a_date_has_come_only_by_the_clock_of_the_term(void **state)
+{
+	static struct sim sim = {.world.now_us = 30 * WORLD_SECOND};
+	struct shift rows[] = {{1, 5 * WORLD_SECOND, 100 * SECOND_NS},
+	                       {2, 9 * WORLD_SECOND, 3 * SECOND_NS},
+	                       {2, 10 * WORLD_SECOND, 0}};
+	sim.excuses.shifts = (struct shifts){rows, 3};
+	/* It does not matter how much later a follower shows that the leader's entry is committed. */
+	assert_true(agenda_is_near(shifts_shown_ns(&sim, 2), shifts_true_ns(12 * WORLD_SECOND)));
+	assert_int_equal(shifts_shown_ns(&sim, 3), 0);
+}
+
+static void a_timestamp_counts_as_a_clock_only_for_a_failure_that_it_has_dated(void **state)
+{
+	static struct sim sim;
+	const uint64_t stamp_ns = shifts_true_ns(2 * WORLD_SECOND) + 5000 * SECOND_NS;
+	struct check_entry entries[4] = {[1] = {.time_ns = stamp_ns, .seen_us = 2 * WORLD_SECOND},
+	                                 [2] = {.time_ns = stamp_ns - 5000 * SECOND_NS, .seen_us = 2 * WORLD_SECOND}};
+	struct shift rows[] = {{1, 2 * WORLD_SECOND, SECOND_NS}, {2, 4 * WORLD_SECOND, 0}};
+	struct agenda_slip slip = {.entry = 3, .from_ns = stamp_ns, .since_us = WORLD_SECOND};
+	sim.check.entries = entries;
+	sim.excuses.shifts = (struct shifts){rows, 2};
+	slip.cause = SERVICE_CAUSE_RELEASE;
+	assert_int_equal(agenda_behind_ns(&sim, &slip), SECOND_NS);
+	slip.cause = SERVICE_CAUSE_FAILURE;
+	assert_int_equal(agenda_behind_ns(&sim, &slip), 5000 * SECOND_NS);
+	slip.from_ns += SECOND_NS;
+	assert_int_equal(agenda_behind_ns(&sim, &slip), SECOND_NS);
 }
 
 /* ---- Excuses ---- */
@@ -231,6 +287,9 @@ int main(void)
 		cmocka_unit_test(features_meet_only_on_the_same_log),
 		cmocka_unit_test(a_refused_command_explains_no_entry),
 		cmocka_unit_test(a_busy_queue_does_not_excuse_a_starved_one),
+		cmocka_unit_test(a_scrub_has_time_for_the_rest_of_its_pass_and_one_more),
+		cmocka_unit_test(a_date_has_come_only_by_the_clock_of_the_term),
+		cmocka_unit_test(a_timestamp_counts_as_a_clock_only_for_a_failure_that_it_has_dated),
 		cmocka_unit_test(each_check_must_judge_nine_cases_in_ten),
 		cmocka_unit_test(a_full_disk_excuses_only_the_pass_that_it_has_urged),
 		cmocka_unit_test(a_lost_disk_excuses_only_the_entries_that_it_had),

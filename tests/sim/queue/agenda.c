@@ -47,6 +47,18 @@ bool agenda_is_lengthened(const struct sim *sim, const struct agenda_slip *slip,
 	return time_ns > slip->time_ns + leeway_ns(sim, slip);
 }
 
+uint64_t agenda_behind_ns(const struct sim *sim, const struct agenda_slip *slip)
+{
+	struct shifts_range clocks = shifts_since(sim, slip->since_us, 0, UINT64_MAX);
+	/* A failed mark passes an entry's timestamp on to its slip, and the majority may have overruled that clock. */
+	for (const struct check_entry *entry = &sim->check.entries[slip->entry - 1];
+	     agenda_is_failure(slip->cause) && entry > sim->check.entries && entry->seen_us >= slip->since_us; entry--)
+		if (agenda_is_near(entry->time_ns, slip->from_ns))
+			clocks.high_ns = MAX(clocks.high_ns,
+			                     (int64_t)(entry->time_ns - shifts_true_ns(entry->seen_us)));
+	return (uint64_t)(clocks.high_ns - clocks.low_ns);
+}
+
 bool agenda_may_be_woken(const struct check_reader *reader, const struct check_job *job)
 {
 	const uint64_t us = job->slip.since_us;
@@ -101,8 +113,7 @@ static const char *why_wrong_successor(struct sim *sim, const struct check_reade
 	if (strcmp(slip->reason, last->reason) != 0 && !releases && (slip->reason[0] != '\0' || judged))
 		return "changes its reason";
 	/* A leader whose clock is behind gives a repeated release an earlier time of day. */
-	const struct shifts_range clocks = shifts_since(sim, last->since_us, 0, UINT64_MAX);
-	const uint64_t behind_ns = releases ? (uint64_t)(clocks.high_ns - clocks.low_ns) : 0;
+	const uint64_t behind_ns = releases ? agenda_behind_ns(sim, last) : 0;
 	if (!woken && agenda_is_shortened(sim, last, slip->time_ns + behind_ns))
 		return "shortens its wait, and nobody has woken it";
 	if (!woken && !releases && slip->cause != last->cause)
@@ -166,6 +177,7 @@ bool agenda_take_item(struct sim *sim, const struct log_frame *frame, uint32_t i
 	}
 	struct agenda_slip slip = {.entry = sim->check.last,
 	                           .at = agenda->next_offset,
+	                           .from_ns = found.since_ns,
 	                           .time_ns = found.since_ns + found.pause_ns,
 	                           .failures = found.failures,
 	                           .cause = found.cause};

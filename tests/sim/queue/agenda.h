@@ -22,6 +22,7 @@ struct sim;
 struct agenda_slip {
 	uint64_t entry;   /* 0: the job has none */
 	uint64_t at;      /* its offset in the agenda */
+	uint64_t from_ns; /* when its wait began, as it says */
 	uint64_t time_ns; /* when it is due, not counting a pause that the reader's delivery decides */
 	uint64_t since_us; /* its wait has begun no earlier */
 	uint32_t failures;
@@ -44,6 +45,8 @@ bool agenda_is_near(uint64_t a_ns, uint64_t b_ns);
 /* Whether a leader's time for the slip's job is earlier, or later, than the clocks explain. */
 bool agenda_is_shortened(const struct sim *sim, const struct agenda_slip *slip, uint64_t time_ns);
 bool agenda_is_lengthened(const struct sim *sim, const struct agenda_slip *slip, uint64_t time_ns);
+/* By how much a leader's clock may be behind the one that dated the slip. */
+uint64_t agenda_behind_ns(const struct sim *sim, const struct agenda_slip *slip);
 /* Whether a leader has carried out a wake that may have ended the wait of the job's slip. */
 bool agenda_may_be_woken(const struct check_reader *reader, const struct check_job *job);
 /* Whether a wake of all jobs has ended the slip's wait. */

@@ -92,12 +92,12 @@ static void check_revived(struct sim *sim, const struct log_frame *frame, struct
 	copy->due_time = (struct service_due){true, due_ns};
 }
 
-/* The letter of a job with a date has that date, unless it has come. */
+/* The letter of a job with a date has that date, unless it had come for the leader that wrote the letter. */
 static void check_dated(struct sim *sim, const struct check_job *job, uint64_t due_ns)
 {
 	const struct agenda_slip *slip = agenda_slip(job);
 	if (due_ns == 0 && slip != NULL && slip->cause == SERVICE_CAUSE_DUE_AT && job->wakes.until_us == 0 &&
-	    slip->time_ns > times_leader_ns(sim, sim->check.entries[slip->entry].seen_us))
+	    slip->time_ns > shifts_shown_ns(sim, sim->check.entries[sim->check.last].term))
 		world_break(&sim->world, "the dead letter in entry %" PRIu64 " lacks its job's date", sim->check.last);
 }
 

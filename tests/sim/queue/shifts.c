@@ -54,3 +54,15 @@ struct shifts_range shifts_since(const struct sim *sim, uint64_t us, uint64_t fi
 	}
 	return range;
 }
+
+uint64_t shifts_shown_ns(const struct sim *sim, uint64_t term)
+{
+	const struct shifts *shifts = &sim->excuses.shifts;
+	uint64_t ns = 0;
+	for (size_t i = 0; i < shifts->count; i++) {
+		const struct shift *shift = &shifts->rows[i];
+		if (shift->term == term)
+			ns = MAX(ns, shifts_true_ns(shift->until_us) + (uint64_t)(shift->ns + ROUNDING_NS));
+	}
+	return ns;
+}

@@ -31,6 +31,8 @@ struct shifts_range {
 void shifts_look(struct node *node, uint64_t term);
 /* The shifts that leaders have had since that time, in the terms from first_term to last_term. */
 struct shifts_range shifts_since(const struct sim *sim, uint64_t us, uint64_t first_term, uint64_t last_term);
+/* The latest time of day that the leader of a term has gone by; 0 if it was never seen. */
+uint64_t shifts_shown_ns(const struct sim *sim, uint64_t term);
 /* The true time of day at a time of the world. */
 uint64_t shifts_true_ns(uint64_t us);
 
