@@ -55,11 +55,11 @@ foreach place, more : {'several_allocation': [test_allocation_dep], 'members/joi
 endforeach
 
 # For the simulator: with small limits, mutants, and shims that can be turned off. It finds callers by their names on the stack:
-# hence no tail calls.
+# hence no tail calls. Where the processor can fuse a multiplication and an addition, compilers would round differently.
 simulated = ['-DCLOG_MUTANTS', '-DCLOG_SIMULATED']
 cluster_switches = files('switches.c')
 cluster_mutants_lib = static_library('cluster_mutants', cluster_sources, cluster_switches, include_directories: root,
-  implicit_include_directories: false, c_args: [simulated, '-fno-optimize-sibling-calls'],
+  implicit_include_directories: false, c_args: [simulated, '-fno-optimize-sibling-calls', '-ffp-contract=off'],
   dependencies: cluster_needs)
 
 # The core alone, with libraft's memory counted.
