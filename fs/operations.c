@@ -13,6 +13,7 @@
 #include "fs/keys/keys.h"
 #include "fs/locks/locks.h"
 #include "fs/refuse.h"
+#include "fs/spool/views.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -402,7 +403,7 @@ static void on_poll(fuse_req_t req, fuse_ino_t node, struct fuse_file_info *file
 static void on_flock(fuse_req_t req, fuse_ino_t node, struct fuse_file_info *file, int operation)
 {
 	if (node_ops(fs_of(req), node)->flock == NULL)
-		locks_flock(req, node, file, operation);
+		locks_flock(req, views_home(fs_of(req), node), file, operation);
 	else if (is_open(req, node, file) && is_in_turn(req))
 		node_ops(fs_of(req), node)->flock(fs_of(req), req, file, operation);
 }
@@ -449,7 +450,7 @@ static void on_release(fuse_req_t req, fuse_ino_t node, struct fuse_file_info *f
 {
 	const bool has_handle = handle_is_used_by(node_kind(node));
 	struct handle *const handle = has_handle ? handle_of(fs_of(req), file) : NULL;
-	locks_release(fs_of(req), node, file);
+	locks_release(fs_of(req), views_home(fs_of(req), node), file);
 	mapped_close(fs_of(req), node);
 	if (node_ops(fs_of(req), node)->release != NULL && (handle != NULL || !has_handle))
 		node_ops(fs_of(req), node)->release(fs_of(req), req, node, file);

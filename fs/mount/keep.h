@@ -167,9 +167,12 @@ FORMAT(keep_key, 24,
 struct keep_spool {
 	uint64_t request; /* the FUSE number of its open, and then of the last write that came as a request */
 	uint64_t begin;   /* the queue's size before that write */
-	int32_t backing;  /* the kernel's id of the queue, for passthrough; 0: none */
+	int32_t backing;  /* the kernel's id of its node's backing file, for passthrough; 0: none */
+	/* clogd 0.8.0 leaves the following fields 0. */
+	bool is_guest; /* the backing file is not its own queue */
+	uint64_t home; /* the node of its name (spool/views.h) */
 };
-FORMAT(keep_spool, 24, AT(request, 0) && AT(begin, 8) && AT(backing, 16));
+FORMAT(keep_spool, 32, AT(request, 0) && AT(begin, 8) && AT(backing, 16) && AT(is_guest, 20) && AT(home, 24));
 
 /* A file since/FROM..UNTIL. */
 struct keep_period {

@@ -4,6 +4,7 @@
 #include "base/clock/clock.h"
 #include "fs/core/raw.h"
 #include "fs/file.h"
+#include "fs/spool/views.h"
 
 #include <fcntl.h>
 #include <stdatomic.h>
@@ -16,12 +17,23 @@
 
 /* ---- Handles ---- */
 
+static void attach(struct spool_file *file, struct queue *queue)
+{
+	file->name->open_count++;
+	file->view->log = file->log;
+	file->view->name = file->name;
+	queues_attach(queue, file);
+}
+
 static void close_file(struct spool_file *file, bool is_released)
 {
 	queues_detach(file, is_released);
 	if (file->name != NULL)
 		names_close(file->log, file->name);
+	if (file->view != NULL)
+		views_close(file->handle.fs, file->view, is_released);
 	file->name = NULL;
+	file->view = NULL;
 }
 
 static void finish(struct handle *handle)
@@ -52,7 +64,10 @@ static int load(struct handle *handle, const char *bytes, size_t size)
 	struct queue *const queue = fs->spool.spool != NULL ? find_queue(fs->spool.spool, kept->value) : NULL;
 	if (queue == NULL)
 		return -EPROTO;
-	const struct spool_name removed = {.number = node_log_number(&fs->keep, kept->node),
+	file->view = views_load(fs, kept, queue->is_shared || handle->opener.uid != (uid_t)queue->user);
+	if (file->view == NULL)
+		return -ENOMEM;
+	const struct spool_name removed = {.number = node_log_number(&fs->keep, file->view->home),
 	                                   .uid = handle->opener.uid,
 	                                   .gid = handle->opener.gid,
 	                                   .mode = 0600,
@@ -63,9 +78,7 @@ static int load(struct handle *handle, const char *bytes, size_t size)
 	}
 	if (file->name == NULL)
 		return -ENOMEM;
-	file->name->open_count++;
-	queues_attach(queue, file);
-	queue->backing = kept->spool.backing;
+	attach(file, queue);
 	queue->file.has_failed = queue->file.has_failed || kept->dirty != 0;
 	return 0;
 }
@@ -118,8 +131,9 @@ struct opening {
 	struct call call;
 	struct fuse_file_info info;
 	bool creates;
-	bool is_first; /* of the queue's open files. The others only wait for it */
-	int device;    /* for passthrough; -1: none */
+	bool is_first;      /* of the queue's open files */
+	int device;         /* for passthrough, if the queue is to be the view's backing file; else -1 */
+	const char *action; /* that has failed */
 	int32_t backing;
 	char folder[DIRECTORY_FOLDER_SIZE];
 	char about[DIRECTORY_TEXT_SIZE];
@@ -132,16 +146,18 @@ static void open_work(struct lane_job *job)
 	const struct directory *const dir = opening->call.dir;
 	const struct directory_queue *const file = &opening->call.queue->file;
 	int fd = directory_open_queue(dir, file, O_RDONLY);
-	if (fd >= 0) {
-		directory_end_line(dir, file);
+	int status = 0;
+	if (fd >= 0 && opening->is_first) {
+		opening->action = "cannot end the last writer's line";
+		status = directory_end_line(dir, file);
 	} else if (fd == -ENOENT && opening->about[0] != '\0') {
 		const int rc = directory_prepare(dir, opening->folder, opening->about);
 		fd = rc != 0 ? rc : directory_open_queue(dir, file, O_RDONLY | O_CREAT | O_EXCL);
 	}
-	opening->call.status = MIN(fd, 0);
+	opening->call.status = fd < 0 ? fd : status;
 	if (fd < 0)
 		return;
-	opening->backing = opening->device >= 0 ? queues_open_backing(opening->device, fd) : 0;
+	opening->backing = opening->device >= 0 && status == 0 ? queues_open_backing(opening->device, fd) : 0;
 	close(fd);
 }
 
@@ -152,11 +168,14 @@ static bool reply_opened(struct opening *opening, fuse_req_t req)
 	struct fuse_file_info *const info = &opening->info;
 	struct stat attr;
 	const bool appends = (info->flags & (O_ACCMODE | O_APPEND | O_DSYNC | O_DIRECT)) == (O_WRONLY | O_APPEND);
-	file->handle.kept->spool.backing = fs->spool.backing = file->queue->backing;
+	struct keep_spool *const kept = &file->handle.kept->spool;
+	kept->backing = fs->spool.backing = file->view->backing;
+	kept->is_guest = file->view->queue != file->queue->file.number;
+	kept->home = file->view->home;
 	atomic_signal_fence(memory_order_seq_cst);
 	file->handle.kept->value = file->queue->file.number;
 	info->fh = handle_number(&file->handle);
-	info->direct_io = !appends || file->queue->backing == 0;
+	info->direct_io = !appends || kept->is_guest;
 	info->noflush = 1;
 	folder_stat(fs, file->handle.kept->node, file->name, &attr);
 	const bool is_open = opening->creates ? reply_created(req, file->handle.kept->node, &attr, info)
@@ -170,13 +189,15 @@ static void open_done(struct lane_job *job)
 	struct opening *const opening = CONTAINER_OF(job, struct opening, call.job);
 	struct call *const call = &opening->call;
 	fuse_req_t req = wait_end(&call->wait);
-	if (opening->is_first) {
+	if (opening->is_first)
 		call->queue->failure = call->status;
-		call->queue->backing = MAX(opening->backing, 0);
+	if (opening->backing > 0) {
+		call->file->view->backing = opening->backing;
+		call->file->view->queue = call->queue->file.number;
 	}
 	call->status = call->queue->failure;
 	if (call->status != 0)
-		refuse_call(call, req, "cannot create a file");
+		refuse_call(call, req, opening->action);
 	if (call->status != 0 || req == NULL || !reply_opened(opening, req)) {
 		close_file(call->file, true);
 		handle_destroy(&call->file->handle);
@@ -199,14 +220,16 @@ bool file_may_open(fuse_req_t req, const struct about *about)
 static void start_open(fuse_req_t req, struct spool_file *file, struct queue *queue, struct opening *opening)
 {
 	struct fs *const fs = file->handle.fs;
+	const bool backs = views_wants_backing(file->view, file->handle.opener.uid);
 	opening->is_first = queue->handle_count == 0;
-	opening->call.job = (struct lane_job){.work = opening->is_first ? open_work : NULL, .done = open_done};
-	opening->device = fs->spool.hindrance == NULL ? fuse_session_fd(fs->session) : -1;
+	opening->action = "cannot create a file";
+	/* Any other open only waits for those before it. */
+	opening->call.job = (struct lane_job){.work = opening->is_first || backs ? open_work : NULL, .done = open_done};
+	opening->device = backs ? fuse_session_fd(fs->session) : -1;
 	memcpy(opening->folder, file->log->folder, sizeof opening->folder);
 	if (queue->opens == 0) /* a queue that somebody has removed must not begin again under its old row */
 		known_print(&file->log->about, opening->about);
-	file->name->open_count++;
-	queues_attach(queue, file);
+	attach(file, queue);
 	start_call(&opening->call, &file->log->spool->calls, req, file);
 	look_stir(file->log);
 }
@@ -239,9 +262,15 @@ void file_open_name(struct fs *fs, fuse_req_t req, uint64_t node, struct fuse_fi
 	}
 	if (!folder_may_produce(fs, req, &about, log) || !folder_is_owner(req, name) || !file_may_open(req, &about))
 		return;
-	struct spool_file *const file = handle_create(req, &handle_spool, node, access_caller(req));
-	if (file == NULL)
+	struct view *const view = views_open(fs, req, node, info->flags);
+	if (view == NULL)
 		return;
+	struct spool_file *const file = handle_create(req, &handle_spool, node, access_caller(req));
+	if (file == NULL) {
+		views_close(fs, view, true);
+		return;
+	}
+	file->view = view;
 	struct opening *const opening = calloc(1, sizeof *opening);
 	struct queue *const queue = opening != NULL ? queues_choose(fs, log, name, file->handle.kept->opener) : NULL;
 	if (queue == NULL) {
@@ -430,6 +459,8 @@ static void set_file(struct fs *fs, fuse_req_t req, uint64_t node, const struct 
 }
 
 const struct file_ops ops_spool_file = {.skips = FILE_SKIPS_ALL,
+                                        .looked_up = views_looked_up,
+                                        .forget = views_forget,
                                         .name = name_file,
                                         .attr = stat_file,
                                         .setattr = set_file,

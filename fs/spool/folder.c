@@ -4,6 +4,7 @@
 #include "base/clock/clock.h"
 #include "fs/core/raw.h"
 #include "fs/file.h"
+#include "fs/spool/views.h"
 
 #include <fcntl.h>
 #include <strings.h>
@@ -95,10 +96,15 @@ bool folder_may_produce(struct fs *fs, fuse_req_t req, const struct about *about
 	return rc == 0;
 }
 
-bool folder_is_owner(fuse_req_t req, const struct spool_name *name)
+static bool is_owner(fuse_req_t req, const struct spool_name *name)
 {
 	const uid_t caller = fuse_req_ctx(req)->uid;
-	if (caller == 0 || caller == name->uid)
+	return caller == 0 || caller == name->uid;
+}
+
+bool folder_is_owner(fuse_req_t req, const struct spool_name *name)
+{
+	if (is_owner(req, name))
 		return true;
 	reply_refusal_of(req, name->text, -EACCES,
 	                 "only a file's owner and root may open, rename or remove it in spool/; use another name, or "
@@ -153,7 +159,7 @@ static bool is_valid(fuse_req_t req, const char *name)
 
 void folder_stat(const struct fs *fs, uint64_t node, const struct spool_name *name, struct stat *attr)
 {
-	tree_attr_begin(fs, node, name->time_ns, attr);
+	tree_attr_begin(fs, views_home(fs, node), name->time_ns, attr);
 	attr->st_mode = S_IFREG | name->mode;
 	attr->st_uid = name->uid;
 	attr->st_gid = name->gid;
@@ -162,10 +168,15 @@ void folder_stat(const struct fs *fs, uint64_t node, const struct spool_name *na
 
 int folder_find(const struct fs *fs, uint64_t node, struct spool_log **log, struct spool_name **name)
 {
-	const uint64_t number = node_log_number(&fs->keep, node);
+	const uint64_t number = node_log_number(&fs->keep, views_home(fs, node));
+	const struct view *const view = views_find_open(fs, node);
 	if (fs->spool.spool == NULL)
 		return -ESTALE;
-	/* Also in a log that is gone, so that its open files go on. */
+	if (view != NULL) { /* whatever has become of its log */
+		*log = view->log;
+		*name = view->name;
+		return 0;
+	}
 	for (*log = TAILQ_FIRST(&fs->spool.spool->logs); *log != NULL; *log = TAILQ_NEXT(*log, in_spool)) {
 		*name = (*log)->about.id == node_log(&fs->keep, node) ? names_from(*log, number) : NULL;
 		if (*name != NULL && (*name)->number == number)
@@ -219,7 +230,9 @@ static void look_up(struct fs *fs, fuse_req_t req, uint64_t folder, const char *
 	if (!enter(fs, req, folder, false, &about, &log))
 		return;
 	const struct spool_name *const name = names_find(log, text);
-	const int rc = name == NULL ? -ENOENT : node_make(&fs->keep, about.id, NODE_SPOOL_FILE, name->number, &node);
+	int rc = name == NULL ? -ENOENT : node_make(&fs->keep, about.id, NODE_SPOOL_FILE, name->number, &node);
+	if (rc == 0)
+		rc = views_look_up(fs, req, is_owner(req, name), &node);
 	if (rc != 0) {
 		reply_error(req, rc);
 		return;

@@ -52,8 +52,8 @@ struct queue {
 	struct fs *holder;
 	uint64_t node; /* the number of its name; it stays after the close */
 	uint32_t handle_count;
-	int32_t backing; /* the kernel's id for passthrough; 0: none */
-	int failure;     /* why the first of these opens could not create it */
+	bool is_shared; /* 0.8.0 has opened it for several users, so no further open joins it */
+	int failure;    /* why the first of these opens could not prepare it */
 };
 
 /* What the directory keeps of a log. */
@@ -164,6 +164,7 @@ struct spool_file {
 	struct queue *queue; /* NULL once it is closed */
 	struct spool_log *log;
 	struct spool_name *name;
+	struct view *view;
 };
 
 /* ---- spool.c ---- */
@@ -227,7 +228,7 @@ bool names_parse(const char *text, struct spool_name *name);
 /* Adds a closed queue to the log. NULL: no memory. */
 struct queue *queues_add(struct spool_log *log, uint64_t number, uint64_t user, const char *name);
 struct queue *queues_find(const struct spool_log *log, uint64_t number);
-/* Gives the queue for an open of that name: the one of its other open files, a closed one, or a new one. */
+/* Gives the queue for an open of that name: the one of the user's other open files, a closed one, or a new one. */
 struct queue *queues_choose(struct fs *fs, struct spool_log *log, const struct spool_name *name, uint64_t user);
 /* Attach a handle, and detach it. is_released: the kernel has closed the file, so it has no writer any more. */
 void queues_attach(struct queue *queue, struct spool_file *file);

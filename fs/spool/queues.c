@@ -65,7 +65,8 @@ struct queue *queues_choose(struct fs *fs, struct spool_log *log, const struct s
 {
 	struct queue *newest = NULL;
 	for (struct queue *queue = TAILQ_FIRST(&log->queues); queue != NULL; queue = TAILQ_NEXT(queue, in_log)) {
-		if (queue->state == QUEUE_OPEN && queue->holder == fs && queue->node == name->number)
+		if (queue->state == QUEUE_OPEN && queue->holder == fs && queue->node == name->number &&
+		    (uid_t)queue->user == (uid_t)user && !queue->is_shared)
 			return queue;
 		if (strcmp(queue->file.name, name->text) == 0)
 			newest = queue;
@@ -85,7 +86,8 @@ void queues_attach(struct queue *queue, struct spool_file *file)
 	queue->state = QUEUE_OPEN;
 	queue->holder = file->handle.fs;
 	queue->node = file->name->number;
-	/* Root may do anything, so the lines of a file that root shares with its owner need the owner's right. */
+	queue->is_shared = queue->is_shared || (uid_t)opener != (uid_t)queue->user;
+	/* Root may do anything, so the lines of a queue that root shares with a user need that user's right. */
 	if ((uid_t)opener != 0 && opener != queue->user) {
 		queue->user = opener;
 		queue->log->sender.is_dirty = true;
@@ -100,9 +102,6 @@ void queues_detach(struct spool_file *file, bool is_released)
 	file->queue = NULL;
 	queue->is_adopted = queue->is_adopted || !is_released;
 	if (--queue->handle_count == 0) {
-		if (is_released)
-			queues_close_backing(fuse_session_fd(file->handle.fs->session), queue->backing);
-		queue->backing = 0;
 		queue->holder = NULL;
 		queue->state = QUEUE_CLOSED;
 		queue->closed_ms = uv_now(file->log->spool->loop);

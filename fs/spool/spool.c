@@ -3,6 +3,7 @@
 #include "base/clock/clock.h"
 #include "base/error/error.h"
 #include "fs/mount/handshake.h"
+#include "fs/spool/views.h"
 
 #include <sys/param.h>
 #include <unistd.h>
@@ -226,6 +227,7 @@ static void begin_stop(struct spool *spool, bool leaves)
 void spool_detach(struct fs *fs, bool leaves, void (*done)(void *arg), void *arg)
 {
 	struct spool *const spool = fs->spool.spool;
+	views_clear(fs);
 	if (spool != NULL)
 		LIST_REMOVE(&fs->spool, in_spool);
 	const bool is_last = spool != NULL && LIST_EMPTY(&spool->mounts);

@@ -2,10 +2,10 @@
  * plain file in the spool's directory, a *queue*, and from there into the log.
  *
  * 1. Every call is answered from what the spool knows, which it keeps in its directory: logs, rights and names.
- * 2. A file in spool/ is only a name. Its open files share a queue, which outlives the name until its lines are sent.
- *    So renaming, truncating and removing never touch a line.
- * 3. The kernel writes the queue itself (passthrough) only for O_APPEND, which cannot overwrite lines. It allows one
- *    backing file for a node, so the node's other open files name the same one, but send their writes as requests.
+ * 2. A file in spool/ is only a name. The files that one user has opened share a queue, which outlives the name until
+ *    its lines are sent. So renaming, truncating and removing never touch a line.
+ * 3. The kernel writes the queue itself (passthrough) only for O_APPEND, which cannot overwrite lines. Other files
+ *    send their writes as requests. No file can map a queue, or write to another user's (views.h).
  * 4. A *look* notes how far each queue has grown, and when, as a *mark*. A line has the time of the mark that completes
  *    it. A log's queues are sent in the order of their marks.
  * 5. A log has one batch at a time. Its lines, and then its description with a random id, are synced before it is sent.
@@ -25,6 +25,7 @@
  *     report.c    metrics, events and status           spool.c     start, stop, and the timer that drives it all
  *     load.c      reads the directory at a start       lane.c      the threads
  *     progress.c  the file that says what was sent     directory.c the directory's files, with directory_queue.c
+ *     views.c     the nodes of a name
  *     round.c     a thread's work for one log: it drops lines, makes a batch, saves the progress and frees space
  *
  * May use: core/ and mount/. */
@@ -44,12 +45,14 @@ struct fs;
 struct fs_options;
 struct fuse_req;
 struct spool;
+struct views;
 
 /* The state of one mount. */
 struct spool_mount {
 	struct spool *spool;   /* NULL: the mount has no spool/ */
 	const char *hindrance; /* why it has no passthrough, as a static sentence; NULL: it has */
 	int32_t backing;       /* the backing file for the open that is being answered; 0: none */
+	struct views *views;
 	LIST_ENTRY(spool_mount) in_spool;
 };
 

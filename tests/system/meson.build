@@ -262,6 +262,7 @@ folders = {
     'spool_incident': 120,
     'spool_outages': 240,
     'spool_restarts': 240,
+    'spool_users': 120,
   },
   'storage': {
     'bad_sector': 60,

@@ -1,5 +1,7 @@
 """Doing something as another user."""
 
+import contextlib
+import ctypes
 import os
 
 OWNER, MATE, STRANGER = 61001, 61002, 61003  # numbers that no user of the machine needs to have
@@ -31,6 +33,16 @@ class User:
             found = answers.read()
         os.waitpid(child, 0)
         return list(found)
+
+
+@contextlib.contextmanager
+def acting_as(uid):
+    """For this thread's calls on files."""
+    ctypes.CDLL(None).setfsuid(uid)
+    try:
+        yield
+    finally:
+        ctypes.CDLL(None).setfsuid(0)
 
 
 def outcome(call, *arguments):
