@@ -198,22 +198,25 @@ class Rights(SpoolTest):
     def test_the_lines_of_a_removed_right_stay_until_it_is_back(self):
         roots = self.open("shared")
         os.chown(self.at("shared"), ALICE.uid, -1)
-        self.assertEqual(ALICE.outcomes([(add, self.at("shared"), b"1\n")]), [0])
+        with users.acting_as(ALICE.uid):
+            alices = self.open("shared")
+        alices.write(b"1\n")
         self.await_stream(b"1\n")
         self.clog("status")
         self.assertEqual(self.complaint, "", "cron would mail it, although all is well")
         self.shell(f"echo 'p, user:{BOB.uid}, *, produce' > mnt/acl")
         self.assertEqual(ALICE.outcomes([(add, self.at("shared"), b"x\n"), (add, self.at("new"), b"x\n")]),
                          [errno.EACCES] * 2)
-        roots.write(b"3\n")  # nothing shows who has written to a shared file
+        alices.write(b"4\n")
         self.await_gauge("clog_spool_held_bytes", 2)
-        self.assertEqual(BOB.outcomes([(add, self.at("bob"), b"2\n")]), [0])
-        self.await_stream(b"1\n2\n")
+        roots.write(b"2\n")
+        self.assertEqual(BOB.outcomes([(add, self.at("bob"), b"3\n")]), [0])
+        self.await_stream(b"1\n2\n3\n")
         self.clog("status")
         self.assertRegex(self.complaint, "spool: 2 bytes for 'log' stay in .*their user lacks the right 'produce'")
         self.assert_told(self.member, "event=spool_held", 1)
         self.shell("echo 'p, user:*, *, produce' > mnt/acl")
-        self.await_stream(b"1\n2\n3\n")
+        self.await_stream(b"1\n2\n3\n4\n")
 
     def test_the_lines_of_a_removed_log_reach_no_new_log_of_its_name(self):
         os.mkdir(self.mount + "/app")
