@@ -63,6 +63,10 @@ static const struct {
                  "this member was too busy to answer the other members in time, or did not get a processor; "
                  "check its load and the event long_turn",
                  "was too busy to answer in time, or did not get a processor"},
+	[SERVICE_REJECTS] = {"stalled", false,
+                             "this member rejects the leader's entries, because they conflict with its log; see the "
+                             "event message_malformed, and if this lasts, replace the member as after a lost disk",
+                             "rejects the leader's entries"},
 };
 
 __attribute__((format(printf, 3, 4))) static void say(struct service_health *health, const char *name,
@@ -133,8 +137,8 @@ static void say_wait(struct service_health *health, const struct service_state *
 	    state->voters_away > 0 ? state->away : "the other members");
 }
 
-/* Finds the first voter with a problem. A joining standby counts only while the voters could not spare one. A voter
- * that was held up explains why others have lost contact. */
+/* Finds the first voter with a problem. A joining standby counts only while the voters could not spare one, and
+ * one that rejects the leader always does. A voter that was held up explains why others have lost contact. */
 static void find_weak(struct service *service, const struct service_member *members, size_t count)
 {
 	service->weak_condition = SERVICE_WELL;
@@ -143,7 +147,8 @@ static void find_weak(struct service *service, const struct service_member *memb
 		    !(service->weak_condition == SERVICE_CUT_OFF && members[i].condition == SERVICE_HELD_UP))
 			continue;
 		const bool votes = members[i].role == SERVICE_VOTER, joins = members[i].condition == SERVICE_JOINING;
-		if (votes || (joins && service->voters < SPARING_VOTERS)) {
+		const bool rejects = members[i].condition == SERVICE_REJECTS && members[i].state != SERVICE_UNREACHABLE;
+		if (votes || rejects || (joins && service->voters < SPARING_VOTERS)) {
 			/* A voter that last reported that it is joining had not yet learned of its promotion. */
 			service->weak_condition = votes && joins ? SERVICE_CATCHING_UP : members[i].condition;
 			memcpy(service->weak, members[i].name, sizeof service->weak);
@@ -244,7 +249,7 @@ void service_health(const struct service_state *state, struct service_health *he
 		    "the two",
 		    state->duplicate);
 	else if (state->condition == SERVICE_STRAY || state->condition == SERVICE_DISK_HUNG ||
-	         state->condition == SERVICE_DISABLED)
+	         state->condition == SERVICE_DISABLED || state->condition == SERVICE_REJECTS)
 		say_condition(health, state->condition);
 	else if (state->leader == 0 &&
 	         (state->awaits_repair || (state->probation && (state->voters_away > 0 || state->voters == 2))))

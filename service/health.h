@@ -25,6 +25,7 @@ enum service_condition {
 	SERVICE_STRAY,        /* it runs alone, while most members on its --join list form another cluster */
 	SERVICE_CHECKING,     /* it runs alone, and has not yet heard from the members on its --join list */
 	SERVICE_HELD_UP,      /* it lost contact with other members because its own loop did not run */
+	SERVICE_REJECTS,      /* it drops the leader's entries, because they contradict its log */
 	SERVICE_CONDITIONS
 };
 static_assert(SERVICE_READ_HUNG == 11, "other versions use these numbers: add new ones at the end");
