@@ -129,8 +129,39 @@ void progress_heard(struct cluster *cluster, const struct message *message)
 	if (!alive && message->append.count > 0)
 		return;
 	follow_leader(cluster);
-	if (message->from == progress->leader && message->term == progress->term)
-		progress->target = MAX(progress->target, alive ? message->alive.match : message->append.commit);
+	if (message->from != progress->leader || message->term != progress->term)
+		return;
+	progress->target = MAX(progress->target, alive ? message->alive.match : message->append.commit);
+	/* A member that has all that its leader has committed misses nothing by what it drops. */
+	if (!alive && progress->target <= cluster->applied.entry)
+		progress->drops.any = false;
+}
+
+/* Whether the series of dropped messages is not over. */
+static bool keeps_dropping(const struct cluster *cluster)
+{
+	const struct progress_drops *drops = &cluster->members.progress.drops;
+	return drops->any && drops->entry == log_durable(cluster->log) && !cluster_leads(cluster) &&
+	       cluster_now(cluster) - drops->last_ms <= (uint64_t)PROGRESS_STALL * cluster->election_ms;
+}
+
+void progress_dropped(struct cluster *cluster, const struct message *message)
+{
+	struct progress_drops *drops = &cluster->members.progress.drops;
+	if ((message->type != MESSAGE_APPEND && message->type != MESSAGE_INSTALL) ||
+	    message->term < core_term(cluster->core))
+		return;
+	if (!keeps_dropping(cluster))
+		*drops = (struct progress_drops){
+			.first_ms = cluster_now(cluster), .entry = log_durable(cluster->log), .any = true};
+	drops->last_ms = cluster_now(cluster);
+}
+
+static bool rejects_leader(const struct cluster *cluster)
+{
+	const struct progress_drops *drops = &cluster->members.progress.drops;
+	return keeps_dropping(cluster) &&
+	       drops->last_ms - drops->first_ms >= (uint64_t)PROGRESS_STALL * cluster->election_ms;
 }
 
 /* Updates caught_up: whether this member applies the entries that the leader has within limit_ms. */
@@ -224,6 +255,8 @@ enum service_condition progress_condition(const struct cluster *cluster)
 		return SERVICE_DISK_HUNG;
 	if (mend_refuses_appends(cluster))
 		return SERVICE_DISABLED;
+	if (rejects_leader(cluster))
+		return SERVICE_REJECTS;
 	if (probation_on(cluster))
 		return SERVICE_ON_PROBATION;
 	if (is_held_up(cluster))
@@ -246,9 +279,10 @@ enum service_condition progress_condition(const struct cluster *cluster)
 enum service_condition progress_condition_of(const struct cluster *cluster, const struct service_member *member,
                                              const struct peer *peer)
 {
-	if (awaits_promotion(cluster, member))
+	const bool reported = peer != NULL && peer->alive_start == peer->order.start && peer->heard_ms != 0;
+	if (awaits_promotion(cluster, member) && !(reported && peer->alive.condition == SERVICE_REJECTS))
 		return SERVICE_JOINING;
-	if (peer == NULL || peer->alive_start != peer->order.start || peer->heard_ms == 0)
+	if (!reported)
 		return SERVICE_SILENT;
 	if (peer->alive.condition != SERVICE_WELL)
 		return service_condition_of(peer->alive.condition);
@@ -273,6 +307,21 @@ uint64_t progress_memory_size(const struct cluster *cluster)
 	return cluster->host->memory_size != NULL ? cluster->host->memory_size() : 0;
 }
 
+/* Completes the message for that peer, if there is one, and sends it: always, or only if it has news. */
+static void tell_peer(struct cluster *cluster, struct peer *peer, struct message *message, bool always)
+{
+	if (peer == NULL)
+		return;
+	message->alive.your_start = peer->order.start;
+	message->alive.your_match = core_match(cluster->core, peer->id);
+	message->alive.deaf = !presence_has(cluster, peer) && !MUTANT(UNHEARD_IS_OK);
+	if (!always && !is_news(&peer->told, &message->alive))
+		return;
+	message->data = cluster->host->twin == NULL ? NULL : cluster->host->twin(cluster->host, peer->id);
+	message->size = message->data == NULL ? 0 : strlen(message->data);
+	peer_send_now(cluster, peer->id, peer_address(cluster, peer->id), message);
+}
+
 /* Sends this member's status to all peers, or only those with news. It uses the saved term, so it need not wait. */
 static void tell_alive(struct cluster *cluster, bool all)
 {
@@ -294,19 +343,13 @@ static void tell_alive(struct cluster *cluster, bool all)
 	                                    .memory_limit = ceiling_limit()}};
 	if (cluster->writer.saved.cell.generation < cluster->start)
 		return;
-	for (size_t i = 0; i < members->count; i++) {
-		const uint64_t id = members->members[i].id;
-		struct peer *peer = peer_find(cluster, id, true);
-		if (peer == NULL)
-			continue;
-		message.alive.your_start = peer->order.start;
-		message.alive.your_match = core_match(cluster->core, id);
-		message.alive.deaf = !presence_has(cluster, peer) && !MUTANT(UNHEARD_IS_OK);
-		if (!all && !is_news(&peer->told, &message.alive))
-			continue;
-		message.data = cluster->host->twin == NULL ? NULL : cluster->host->twin(cluster->host, id);
-		message.size = message.data == NULL ? 0 : strlen(message.data);
-		peer_send_now(cluster, id, peer_address(cluster, id), &message);
+	for (size_t i = 0; i < members->count; i++)
+		tell_peer(cluster, peer_find(cluster, members->members[i].id, true), &message, all);
+	/* A member that takes no entries does not learn who has joined since, but it hears them. */
+	for (size_t i = 0; message.alive.condition == SERVICE_REJECTS && i < cluster->peers.count; i++) {
+		const uint64_t id = cluster->peers.all[i].id;
+		if (!machine_members_has(members, id) && peer_heard(cluster, id))
+			tell_peer(cluster, peer_find(cluster, id, false), &message, all);
 	}
 }
 

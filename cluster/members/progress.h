@@ -10,6 +10,9 @@
  * - A member that cannot keep up stops renewing the leases of its readers, unless it waits for a slow link
  *   (readers/hold.c), or its disk is full (readers/stranded.h).
  *
+ * A member *rejects* the leader if it keeps dropping its messages as impossible (peers/validate.c), and so can take no
+ * more entries. That does not pass by itself, so it shows in every member's health, whatever this one's role is.
+ *
  * A member also watches its reads and background jobs. A hung one delays no append, but it holds up reclaim and repair,
  * so it shows in the member's health. And it notices when its timer is late, because its loop was held up. If it then
  * loses contact with others, that is not the network's fault. */
@@ -36,6 +39,13 @@ struct progress_reads {
 	uint64_t old_ms;    /* all reads of the old group had started by this time */
 };
 
+/* A series of the leader's messages that were dropped, while the log has not grown. */
+struct progress_drops {
+	uint64_t first_ms, last_ms;
+	uint64_t entry; /* the last durable one */
+	bool any;
+};
+
 struct progress {
 	uint64_t term, leader;   /* the term and the leader to which `target` and `goal` refer */
 	uint64_t target;         /* the last entry that the leader is known to have; 0: not reported yet */
@@ -44,11 +54,14 @@ struct progress {
 	bool caught_up, stalled, hung;
 	uint64_t chore_ms; /* when the last background job began */
 	struct progress_reads reads;
+	struct progress_drops drops;
 	uint64_t held_until_ms; /* until then, lost contact is put down to a loop that was held up */
 };
 
 /* Learns the leader's last entry from a MESSAGE_APPEND or MESSAGE_ALIVE, to measure how far this member is behind. */
 void progress_heard(struct cluster *cluster, const struct message *message);
+/* Records that a message was dropped, because it cannot be true. */
+void progress_dropped(struct cluster *cluster, const struct message *message);
 /* Records that a background job has started, to detect if it hangs. */
 void progress_chore_sent(struct cluster *cluster);
 /* These record that a disk read has started and finished, to detect if it hangs. */

@@ -75,6 +75,7 @@ static void complain(struct cluster *cluster, const struct message *message, con
 	if (peer == NULL)
 		return;
 	peer->dropped++;
+	progress_dropped(cluster, message);
 	if (!observe_limit_allows(&peer->dropped_event, cluster_now(cluster), DROPPED_TELL_MS))
 		return;
 	bool known = i < cluster->machine.members.count;

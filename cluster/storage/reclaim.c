@@ -223,7 +223,8 @@ static bool is_on_its_way(const struct cluster *cluster, const struct peer *peer
 	if (!presence_has(cluster, peer))
 		return false;
 	return peer == NULL || (peer->alive.match < entry && peer->alive.condition != SERVICE_DISK_HUNG &&
-	                        peer->alive.condition != SERVICE_STALLED && !peer->alive.deaf);
+	                        peer->alive.condition != SERVICE_STALLED && peer->alive.condition != SERVICE_REJECTS &&
+	                        !peer->alive.deaf);
 }
 
 /* Whether to archive the first segment to compress it. Unless the disk is full, waits for members that need it. */

@@ -307,6 +307,54 @@ static void a_restarted_member_is_not_ok_before_it_has_caught_up(void **state)
 	expect_all_ok();
 }
 
+/* Node 4 gets only the first entry, and each later append contradicts it. */
+static bool poison(struct several *all, size_t from, size_t to, struct message *message)
+{
+	struct log_header header;
+	if (to != 4 || message->type != MESSAGE_APPEND)
+		return false;
+	if (message->append.count > 0 && message->append.entry == 0) {
+		assert_int_equal(log_frame_peek(message->data, message->size, &header), 0);
+		message->append.count = message->append.commit = 1;
+		message->size = header.size;
+	} else if (message->append.entry > 0 && core_commit(several_cluster(all, to)->core) > 0) {
+		message->append = (struct message_append){.entry = 1, .entry_term = message->term, .commit = 1};
+		message->size = 0;
+	}
+	return false;
+}
+
+static void a_standby_that_rejects_the_leaders_entries_shows_at_every_member(void **state)
+{
+	found(4);
+	several_elect(&several, 1);
+	several.filter = poison;
+	several_open_at(&several, 4, 1);
+	several_pass(&several, SEVERAL_LONG_MS);
+	assert_int_equal(several_cluster(&several, 4)->machine.members.count, 1);
+	expect_health(4, "stalled", false);
+	assert_non_null(strstr(health_of(4).text, "rejects the leader's entries"));
+	for (size_t i = 0; i < 4; i++) {
+		expect_health(i, "voter_behind", true);
+		assert_non_null(strstr(health_of(i).text, "member 'm4' rejects the leader's entries"));
+	}
+	several.filter = NULL;
+	several_agree(&several);
+	expect_all_ok();
+}
+
+static void impossible_messages_do_not_make_a_member_that_is_up_to_date_unhealthy(void **state)
+{
+	found(3);
+	const struct message append = {
+		.type = MESSAGE_APPEND, .term = several_cluster(&several, 0)->term, .append = {.entry = 1}};
+	for (unsigned ms = 0; ms < SEVERAL_LONG_MS; ms += STEP_MS) {
+		several_forge(&several, 1, 2, &append);
+		several_pass(&several, STEP_MS);
+		expect_health(2, "ok", true);
+	}
+}
+
 static void a_standby_that_is_not_needed_leaves_the_others_ok(void **state)
 {
 	several.options.voters = 3;
@@ -455,6 +503,8 @@ int main(void)
 		several_test(a_member_whose_loop_was_held_up_does_not_blame_the_network),
 		several_test(nobody_says_ok_while_a_wiped_member_copies),
 		several_test(a_restarted_member_is_not_ok_before_it_has_caught_up),
+		several_test(a_standby_that_rejects_the_leaders_entries_shows_at_every_member),
+		several_test(impossible_messages_do_not_make_a_member_that_is_up_to_date_unhealthy),
 		several_test(a_standby_that_is_not_needed_leaves_the_others_ok),
 		several_test(a_refusal_for_a_previous_life_is_outlived),
 		several_test(lasting_refusals_shut_a_process_out_until_it_restarts),
