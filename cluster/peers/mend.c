@@ -28,6 +28,11 @@ bool mend_wanted(const struct cluster *cluster)
 	return !cluster_alone(cluster) && (repairable || cluster->machine_broken || cluster_lacks_members(cluster));
 }
 
+bool mend_may_come(const struct cluster *cluster)
+{
+	return !cluster_votes_alone(cluster) && cluster->peers.mend.vain < MEND_VAIN;
+}
+
 bool mend_damaged(const struct cluster *cluster)
 {
 	return has_live_damage(cluster) || cluster->machine_broken || cluster->logs.served.lost ||
@@ -175,6 +180,15 @@ static bool is_blocked(struct cluster *cluster, uint64_t now_ms)
 	return mend->blocked_ms != 0 && now_ms >= mend->blocked_ms + MEND_BLOCKED_MS;
 }
 
+/* A full disk or a transfer of leadership refuses the entry only for a while. The next leader makes its own. */
+static void propose_barrier(struct cluster *cluster)
+{
+	const int rc = cluster_ready(cluster) ? propose_entry(cluster, LOG_BARRIER, NULL, 0) : VERDICT_WAIT;
+	cluster->peers.mend.barrier = rc != 0 && cluster_leads(cluster);
+	if (rc == -ENOTRECOVERABLE)
+		propose_check(cluster, rc);
+}
+
 void mend_look(struct cluster *cluster)
 {
 	const uint64_t now_ms = cluster_now(cluster);
@@ -182,10 +196,9 @@ void mend_look(struct cluster *cluster)
 	const struct log_damage *damage;
 	if (mend->needed != 0)
 		abandon(cluster, mend->needed);
-	if (mend->barrier && cluster_ready(cluster) && propose_entry(cluster, LOG_BARRIER, NULL, 0) == -ENOTRECOVERABLE)
-		propose_check(cluster, -ENOTRECOVERABLE);
 	mend->needed = 0;
-	mend->barrier = false;
+	if (mend->barrier)
+		propose_barrier(cluster);
 	if (cluster->failure == 0 && is_blocked(cluster, now_ms))
 		make_way(cluster, now_ms);
 	const size_t count = log_damage(cluster->log, &damage);

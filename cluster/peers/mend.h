@@ -46,7 +46,7 @@ struct mend {
 	bool uncommitted;          /* the frames that arrived last are not known to be committed on both sides */
 	uint64_t needed;           /* a damaged entry that another member needs, until the next tick; 0: none */
 	uint64_t blocked_ms;       /* since when one is needed of a leader that has yet to commit; 0: none */
-	bool barrier;              /* the next tick proposes an entry, so that a segment can end */
+	bool barrier;              /* the leader has yet to propose an entry, so that a segment can end */
 	const struct log_job *job; /* the running job that writes the fetched frames, or NULL */
 	struct mend_base base;
 };
@@ -61,6 +61,8 @@ bool mend_allows_cut(struct cluster *cluster, uint64_t entry);
 void mend_needed(struct cluster *cluster, uint64_t entry);
 /* Whether this member waits for a repair of its log, and so must not stand for election. */
 bool mend_wanted(const struct cluster *cluster);
+/* Whether another member may yet repair the damage here: this one is not the only voter, nor has it asked in vain. */
+bool mend_may_come(const struct cluster *cluster);
 /* Whether the member knows of unrepaired damage to untrimmed records, or to files that it needs. */
 bool mend_damaged(const struct cluster *cluster);
 /* Whether this member leads, but refuses all appends because damage hides where the logs end. */

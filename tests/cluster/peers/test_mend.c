@@ -479,6 +479,31 @@ static void one_question_gets_a_state_that_has_to_be_read_from_disk(void **state
 	assert_int_equal(several.nodes[2].received[MESSAGE_FETCH_RESULT], 1);
 }
 
+static bool lose_timeout_now(struct several *all, size_t from, size_t to, struct message *message)
+{
+	return message->type == MESSAGE_TIMEOUT_NOW;
+}
+
+/* A member asks for entries that the leader has deleted, and needs one more entry to end its segment. */
+static void a_barrier_that_a_transfer_refuses_is_proposed_after_it(void **state)
+{
+	several_found_warm(&several, 3);
+	several_fill(&several, 0, 30, 2000);
+	assert_int_equal(several_trim(&several, 0, several_end(&several, 0)), 0);
+	several_pass(&several, 2000);
+	struct cluster *leader = several_cluster(&several, 0);
+	const uint64_t last = log_durable(leader->log);
+	several.filter = lose_timeout_now;
+	assert_int_equal(core_transfer(leader->core, cluster_now(leader), several.nodes[1].id), 0);
+	several_forge(&several, 2, 0, &(struct message){.type = MESSAGE_FETCH, .term = leader->term, .fetch = {1, 1}});
+	several_settle(&several);
+	mend_look(leader);
+	assert_true(core_transferring(leader->core) && leader->machine.entry == last);
+	several_pass(&several, SEVERAL_LONG_MS);
+	assert_true(cluster_leads(leader));
+	assert_int_equal(log_durable(leader->log), last + 1);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -502,6 +527,7 @@ int main(void)
 		several_test(their_state_also_serves_where_segments_end_at_other_entries),
 		several_test(a_trimmed_record_that_nobody_has_is_no_damage),
 		several_test(one_question_gets_a_state_that_has_to_be_read_from_disk),
+		several_test(a_barrier_that_a_transfer_refuses_is_proposed_after_it),
 	};
 	member_hush();
 	return cmocka_run_group_tests(tests, NULL, NULL);
