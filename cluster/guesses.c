@@ -1,6 +1,7 @@
 #include "cluster/machine/names.h"
 #include "cluster/state.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <stdlib.h>
 #include <sys/param.h>
@@ -65,6 +66,8 @@ int guesses_load_terms(struct cluster *cluster)
 	struct log_tail tail;
 	log_tail(cluster->log, &tail);
 	uint64_t entry = tail.entry, later_term = tail.term;
+	/* Only steps are marked as guessed, so each entry that may still be cut must have one. */
+	assert(cluster->applied.entry + (cluster->steps.end - cluster->steps.first) == tail.entry);
 	for (size_t i = cluster->steps.end; i-- > cluster->steps.first; entry--) {
 		struct step *step = &cluster->steps.all[i];
 		const uint64_t term = log_term(cluster->log, entry);
@@ -80,6 +83,8 @@ int guesses_load_terms(struct cluster *cluster)
 
 void guesses_drop(struct cluster *cluster, uint64_t entry)
 {
+	/* Only a leader's entries replace this member's (rule 8). */
+	assert(core_role(cluster->core) == CORE_FOLLOWER);
 	if (is_guessed(cluster, entry))
 		probation_until_term(cluster, "damage hides the terms of entries that the leader replaces");
 	if (entry <= cluster->guesses.first_entry)
@@ -89,6 +94,8 @@ void guesses_drop(struct cluster *cluster, uint64_t entry)
 void guesses_spare(const struct cluster *cluster, struct message *message)
 {
 	const bool appends = message->type == MESSAGE_APPEND;
+	assert(appends || message->type == MESSAGE_INSTALL);
+	assert(cluster->guesses.first_entry <= cluster->guesses.last_entry);
 	const uint64_t entry = appends ? message->append.entry : message->install.base.entry;
 	struct log_tail tail;
 	log_tail(cluster->log, &tail);
@@ -122,12 +129,15 @@ static int tell_members(struct cluster *cluster)
 {
 	const struct machine *machine = &cluster->machine;
 	const bool differ = core_members_entry(cluster->core) != machine->members.entry;
-	const int rc = differ && core_role(cluster->core) != CORE_FOLLOWER ? stop_leading(cluster) : 0;
+	int rc = differ && core_role(cluster->core) != CORE_FOLLOWER ? stop_leading(cluster) : 0;
 	if (rc != 0 || core_role(cluster->core) != CORE_FOLLOWER || cluster->machine_broken ||
 	    core_installing(cluster->core))
 		return rc;
 	cluster->guesses.rebuilt = false;
-	return core_learn_members(cluster->core, cluster_now(cluster), &machine->members, &machine->before);
+	rc = core_learn_members(cluster->core, cluster_now(cluster), &machine->members, &machine->before);
+	/* Ballots count by the state machine's members, and Raft by its own (rule 15). */
+	assert(rc != 0 || machine->members.entry == 0 || core_members_entry(cluster->core) == machine->members.entry);
+	return rc;
 }
 
 void guesses_look(struct cluster *cluster)

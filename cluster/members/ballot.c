@@ -1,6 +1,8 @@
 /* Collects the votes for this member. Votes involving probation count only if all voters agree (probation.h). */
 #include "cluster/state.h"
 
+#include <assert.h>
+
 /* The index of a member's vote in the ballot, or ballot->count if it has not voted. */
 static size_t place_of(const struct ballot *ballot, uint64_t member)
 {
@@ -105,7 +107,9 @@ static void give(struct cluster *cluster, const struct message *vote)
  *
  * A conditional vote is safe. It counts only if all voters of the previous configuration vote too, or a majority of
  * them without probation. This member's later entries were proposed under that configuration, so if they are
- * committed, one of those voters has them and refuses. */
+ * committed, one of those voters has them and refuses. That needs a premise, which `propose` in members.c asserts: a
+ * leader commits an entry of its own term before it changes the members. So if the later leader has made a change that
+ * this member has not got, a majority of the previous configuration has that leader's term, and refuses too. */
 static bool misses_promotion(const struct cluster *cluster, const struct message_vote *request,
                              const struct log_tail *tail)
 {
@@ -118,6 +122,8 @@ void ballot_answer(struct cluster *cluster, const struct message *request)
 	struct message shown = *request;
 	struct log_tail tail;
 	log_tail(cluster->log, &tail);
+	/* The flag marks Raft's answer as conditional, so it must belong to this request alone. */
+	assert(!cluster->members.ballot.overlooks);
 	cluster->members.ballot.overlooks = misses_promotion(cluster, &request->vote, &tail);
 	if (cluster->members.ballot.overlooks) {
 		shown.vote.last_entry = tail.entry;
@@ -152,15 +158,23 @@ void ballot_take(struct cluster *cluster, const struct message *vote)
 	if (!hold)
 		give(cluster, vote);
 	const bool backed = has_earlier_majority(cluster);
+	/* A complete ballot has the longest log of all voters (probation.h). */
+	assert(!ballot->complete || ballot->count + 1 >= machine_voters(&cluster->machine.members));
 	for (i = 0; i < ballot->count; i++)
 		if (ballot->held[i] && (ballot->complete || (backed && ballot->votes[i].vote_result.promoted)))
 			give(cluster, &ballot->votes[i]);
 }
 
+bool ballot_is_unanimous(const struct cluster *cluster)
+{
+	const struct ballot *ballot = &cluster->members.ballot;
+	return ballot->complete && !ballot->pre && ballot->term == core_term(cluster->core) && cluster_leads(cluster);
+}
+
 uint64_t ballot_start(const struct cluster *cluster, uint64_t member)
 {
 	const struct ballot *ballot = &cluster->members.ballot;
-	if (!ballot->complete || ballot->pre || ballot->term != core_term(cluster->core) || !cluster_leads(cluster))
+	if (!ballot_is_unanimous(cluster))
 		return 0;
 	size_t i = place_of(ballot, member);
 	return i == ballot->count ? 0 : ballot->votes[i].start;

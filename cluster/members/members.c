@@ -7,6 +7,7 @@
 #include "base/pool/ceiling.h"
 #include "cluster/machine/configuration.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <string.h>
 
@@ -272,8 +273,13 @@ static int propose(struct cluster *cluster, const struct machine_members *member
 {
 	unsigned char data[CONFIGURATION_SIZE_MAX];
 	struct log_tail tail;
+	/* Elections rely on this (ballot.c): the leader has committed an entry of its own term, or has no rival. */
+	assert(cluster_ready(cluster));
 	if (!core_settled(cluster->core))
 		return VERDICT_WAIT;
+	/* And on this: a majority of the new voters meets every majority of the old ones. */
+	const size_t voters = machine_voters(members), before = machine_voters(&cluster->machine.members);
+	assert(voters > 0 && voters <= before + 1 && before <= voters + 1);
 	log_tail(cluster->log, &tail);
 	size_t size = configuration_encode(members->members, members->count, data);
 	int rc = propose_entry(cluster, LOG_CONFIGURATION, data, size);

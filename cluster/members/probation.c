@@ -2,6 +2,7 @@
 
 #include "base/observe/observe.h"
 
+#include <assert.h>
 #include <sys/param.h>
 
 #define STARTS_MAX (UINT32_MAX / 2) /* the highest plausible number of a run: it is 32 bits of a request number */
@@ -29,43 +30,86 @@ static int begin_at_start(struct cluster *cluster, const char *reason, struct cl
 	return cluster_save_vote(cluster, err);
 }
 
+struct probation_case probation_case(unsigned facts)
+{
+	static const char missing[] = "the end of this member's log is missing";
+	static const char unsure[] = "the end of this member's log is damaged or unreadable, so records may be missing";
+	/* The first case that fits decides. The numbers are those of guesses.h. */
+	static const struct probation_case cases[] = {
+		/* 5. Probation cannot fix a mix of old and new files: the leader compares only the end. */
+		{PROBATION_MIXED, PROBATION_ALONE, PROBATION_REFUSE_MIXED},
+		/* 2. A sole voter would reuse offsets, so it starts only from an operator's copy. */
+		{PROBATION_END_LOST | PROBATION_ALONE, PROBATION_COPIED, PROBATION_REFUSE_LOST},
+		/* 5. A copy may be older than the member's first entry. */
+		{PROBATION_COPIED, 0, PROBATION_BEGIN, "the data folder is a copy and may be out of date"},
+		/* Any other member without an entry has nothing to forget. */
+		{0, PROBATION_HAS_LOG, PROBATION_NONE},
+		/* 2 and 13. */
+		{PROBATION_END_LOST, 0, PROBATION_BEGIN, missing},
+		{PROBATION_MEMBERS_LOST, 0, PROBATION_BEGIN, missing},
+		/* 1 and 2. A sole voter has nobody to get a damaged write from, and drops it. */
+		{PROBATION_END_UNSURE, PROBATION_ALONE, PROBATION_BEGIN, unsure},
+		{PROBATION_END_UNSURE, PROBATION_WRITE_DAMAGED, PROBATION_BEGIN, unsure},
+		/* 10. */
+		{PROBATION_VOTE_LOST, 0, PROBATION_BEGIN,
+	         "cannot read the file 'vote', which stores this member's Raft term and vote"},
+		{0, 0, PROBATION_NONE},
+	};
+	assert(facts <= PROBATION_ALL_FACTS && !((facts & PROBATION_ALONE) && (facts & PROBATION_MEMBERS_LOST)));
+	size_t i = 0;
+	while ((facts & cases[i].has) != cases[i].has || (facts & cases[i].lacks) != 0)
+		i++;
+	return cases[i];
+}
+
+/* The facts about the log's end. `lost` gets the sentence for PROBATION_END_LOST. */
+static unsigned facts_of_end(struct log *log, struct clog_error *lost)
+{
+	const bool is_lost = log_check_end(log, lost) != 0 && !MUTANT(LOST_END_UNNOTICED);
+	const bool damaged = log_last_write(log).damaged;
+	const bool unsure = log_end_unsure(log) && !MUTANT(LOST_END_UNNOTICED) && !MUTANT(UNREADABLE_END_TRUSTED) &&
+	                    !(damaged && MUTANT(DAMAGE_IS_TEAR));
+	return (is_lost ? PROBATION_END_LOST : 0) | (unsure ? PROBATION_END_UNSURE : 0) |
+	       (damaged ? PROBATION_WRITE_DAMAGED : 0);
+}
+
+static unsigned facts_of_member(const struct cluster *cluster)
+{
+	const bool lost_members = cluster_lacks_members(cluster) && !cluster->machine_broken && !probation_on(cluster);
+	return (cluster_votes_alone(cluster) ? PROBATION_ALONE : 0) | (lost_members ? PROBATION_MEMBERS_LOST : 0) |
+	       (cluster->vote.has_log ? PROBATION_HAS_LOG : 0) | (cluster->vote.rebuilt ? PROBATION_VOTE_LOST : 0);
+}
+
 int probation_open(struct cluster *cluster, bool copied, struct clog_error *err)
 {
 	struct clog_error lost, stale;
-	const bool mixed = log_check_mixed(cluster->log, &stale) != 0;
-	/* Probation cannot fix a mix of old and new log files: the leader compares only the end. A sole voter is
-	 * safe. */
-	if (mixed && !cluster_votes_alone(cluster))
+	/* Raft must not have voted or acknowledged anything yet. */
+	assert(!cluster->started);
+	const unsigned facts = facts_of_end(cluster->log, &lost) | facts_of_member(cluster) |
+	                       (copied ? PROBATION_COPIED : 0) |
+	                       (log_check_mixed(cluster->log, &stale) != 0 ? PROBATION_MIXED : 0);
+	const struct probation_case found = probation_case(facts);
+	if (found.verdict == PROBATION_REFUSE_MIXED)
 		return clog_error_set(err, stale.code, "%s", stale.text);
-	const bool whole = log_check_end(cluster->log, &lost) == 0 || MUTANT(LOST_END_UNNOTICED);
-	/* The only voter has nobody to get a damaged write from, and knows by `vote` that it added no other voter. */
-	const bool accepts = log_last_write(cluster->log).damaged &&
-	                     (cluster_votes_alone(cluster) || MUTANT(DAMAGE_IS_TEAR));
-	const bool sure = whole && (!log_end_unsure(cluster->log) || accepts || MUTANT(LOST_END_UNNOTICED) ||
-	                            MUTANT(UNREADABLE_END_TRUSTED));
-	const bool lost_members = cluster_lacks_members(cluster) && !cluster->machine_broken && !probation_on(cluster);
-	/* A sole voter that lost its log's end would reuse offsets, so it starts only from an operator's copy. */
-	if (!whole && !copied && cluster_votes_alone(cluster))
+	if (found.verdict == PROBATION_REFUSE_LOST)
 		return clog_error_set(err, lost.code, "%s", lost.text);
 	if (MUTANT(PROBATION_FORGOTTEN))
 		cluster_set_probation(cluster, false, 0);
-	const char *reason =
-		copied                   ? "the data folder is a copy and may be out of date"
-		: !whole || lost_members ? "the end of this member's log is missing"
-		: !sure ? "the end of this member's log is damaged or unreadable, so records may be missing"
-		: cluster->vote.rebuilt ? "cannot read the file 'vote', which stores this member's Raft term and vote"
-					: NULL;
-	/* A copy may be older than the member's first entry. */
-	const int rc = reason == NULL || (!cluster->vote.has_log && !copied) ? 0 : begin_at_start(cluster, reason, err);
-	/* If log_accept_end fails, the next start detects the same condition again. */
-	if (rc == 0 && (!sure || accepts || mixed))
-		log_accept_end(cluster->log);
-	return rc;
+	const int rc = found.verdict == PROBATION_BEGIN ? begin_at_start(cluster, found.reason, err) : 0;
+	if (rc != 0 ||
+	    !(facts & (PROBATION_MIXED | PROBATION_END_LOST | PROBATION_END_UNSURE | PROBATION_WRITE_DAMAGED)))
+		return rc;
+	/* This erases the evidence, so the probation must be durable. If it fails, the next start finds the same. */
+	assert(found.verdict == PROBATION_NONE || cluster->writer.saved.probation || MUTANT(NO_PROBATION));
+	log_accept_end(cluster->log);
+	return 0;
 }
 
 /* Begins probation at a running member: takes a run number above `start`, and steps down by raising the term. */
 static void begin(struct cluster *cluster, uint64_t start)
 {
+	/* Nobody could end a sole voter's probation, and a leader must be able to tell this run from earlier ones. */
+	assert(!cluster_votes_alone(cluster) && start >= cluster->start);
 	cluster_set_probation(cluster, true, start);
 	cluster->members.probation = (struct probation){0};
 	/* The generation that the writer is about to save. */
@@ -77,6 +121,8 @@ static void begin(struct cluster *cluster, uint64_t start)
 void probation_until_term(struct cluster *cluster, const char *reason)
 {
 	struct probation *probation = &cluster->members.probation;
+	/* The term is that of the leader whose entries replace this member's (guesses.h, 8). */
+	assert(core_role(cluster->core) == CORE_FOLLOWER && core_term(cluster->core) > 0);
 	if (MUTANT(NO_PROBATION))
 		return;
 	if (!probation_on(cluster))
@@ -196,8 +242,11 @@ bool probation_result(struct cluster *cluster, const struct message_result *resu
 
 void probation_leads(struct cluster *cluster)
 {
-	if (probation_on(cluster))
-		cluster->members.probation.after = core_term(cluster->core) - 1;
+	if (!probation_on(cluster))
+		return;
+	assert(machine_is_only_voter(&cluster->machine.members, cluster->identity.id) || ballot_is_unanimous(cluster) ||
+	       MUTANT(CONDITION_IGNORED));
+	cluster->members.probation.after = core_term(cluster->core) - 1;
 }
 
 /* ---- Ending ---- */
@@ -215,6 +264,8 @@ void probation_look(struct cluster *cluster)
 	if (cluster_votes_alone(cluster) ? !cluster_leads(cluster)
 	                         : after == 0 || log_term(cluster->log, log_durable(cluster->log)) <= after)
 		return;
+	/* The member has left the terms in which it may have forgotten a vote. */
+	assert(core_term(cluster->core) > after);
 	cluster_set_probation(cluster, false, 0);
 	cluster->members.probation = (struct probation){0};
 	observe_event(OBSERVE_INFO, "probation_over", OBSERVE_TEXT("name", cluster->identity.name));

@@ -52,8 +52,32 @@ struct ballot {
 	bool overlooks; /* as a voter: Raft is answering a candidate whose log is older than this member's */
 };
 
+/* What a start finds in the data folder, as bits. */
+enum probation_fact {
+	PROBATION_COPIED = 1 << 0,        /* it is a copy (birth.h) */
+	PROBATION_MIXED = 1 << 1,         /* it has an old store among newer ones */
+	PROBATION_END_LOST = 1 << 2,      /* the log has lost its end (log_check_end), */
+	PROBATION_END_UNSURE = 1 << 3,    /* or may have (log_end_unsure), */
+	PROBATION_WRITE_DAMAGED = 1 << 4, /* and the cause is a damaged last write */
+	PROBATION_ALONE = 1 << 5,         /* the member is the only voter, by its log and by `vote` */
+	PROBATION_MEMBERS_LOST = 1 << 6,  /* only by its log, and neither damage nor a probation explains that */
+	PROBATION_HAS_LOG = 1 << 7,       /* it has had an entry */
+	PROBATION_VOTE_LOST = 1 << 8,     /* `vote` could not be read */
+	PROBATION_ALL_FACTS = (1 << 9) - 1,
+};
+
+enum probation_verdict { PROBATION_NONE, PROBATION_BEGIN, PROBATION_REFUSE_MIXED, PROBATION_REFUSE_LOST };
+
+struct probation_case {
+	unsigned has, lacks; /* facts */
+	enum probation_verdict verdict;
+	const char *reason; /* for PROBATION_BEGIN; static */
+};
+
 /* ---- probation.c ---- */
 
+/* Looks the facts up in the table of cases. */
+[[nodiscard]] struct probation_case probation_case(unsigned facts);
 /* Begins probation if the data folder is a copy (birth.h) or may have lost data. -EBADMSG if a sole voter has lost the
  * end of its log. Call it after opening the log, and before starting the member. Blocks. */
 int probation_open(struct cluster *cluster, bool copied, struct clog_error *err);
@@ -84,6 +108,8 @@ void ballot_answer(struct cluster *cluster, const struct message *request);
 void ballot_ask_others(struct cluster *cluster, const struct message *request);
 /* Passes a received vote to Raft. Conditional votes are held back until every voter has voted for this member. */
 void ballot_take(struct cluster *cluster, const struct message *vote);
+/* Whether this member leads, and every voter has voted for it in this term. */
+bool ballot_is_unanimous(const struct cluster *cluster);
 /* As leader: the number of the member's run in which it voted for this leader, if all voters did; otherwise 0. */
 uint64_t ballot_start(const struct cluster *cluster, uint64_t member);
 

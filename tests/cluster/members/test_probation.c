@@ -309,6 +309,36 @@ static void an_only_voter_starts_with_an_old_store_among_newer_ones(void **state
 	member_expect_text(several_member(&several, 0), 0, "warm");
 }
 
+/* What guesses.h says, without a table. Gives some words of the reason for a probation. */
+static enum probation_verdict by_the_rules(unsigned facts, const char **words)
+{
+	const bool alone = facts & PROBATION_ALONE, copied = facts & PROBATION_COPIED;
+	const bool drops_write = alone && (facts & PROBATION_WRITE_DAMAGED);
+	*words = copied                                                  ? "is a copy"
+	         : facts & (PROBATION_END_LOST | PROBATION_MEMBERS_LOST) ? "log is missing"
+	         : (facts & PROBATION_END_UNSURE) && !drops_write        ? "damaged or unreadable"
+	         : facts & PROBATION_VOTE_LOST                           ? "'vote'"
+	                                                                 : NULL;
+	if ((facts & PROBATION_MIXED) && !alone)
+		return PROBATION_REFUSE_MIXED;
+	if ((facts & PROBATION_END_LOST) && alone && !copied)
+		return PROBATION_REFUSE_LOST;
+	return *words != NULL && (copied || (facts & PROBATION_HAS_LOG)) ? PROBATION_BEGIN : PROBATION_NONE;
+}
+
+static void every_combination_of_facts_has_its_verdict(void **state)
+{
+	for (unsigned facts = 0; facts <= PROBATION_ALL_FACTS; facts++) {
+		if ((facts & PROBATION_ALONE) && (facts & PROBATION_MEMBERS_LOST))
+			continue;
+		const char *words;
+		const struct probation_case found = probation_case(facts);
+		if (found.verdict != by_the_rules(facts, &words) ||
+		    (found.verdict == PROBATION_BEGIN && strstr(found.reason, words) == NULL))
+			fail_msg("the facts %#x give the verdict %d, or a wrong reason", facts, found.verdict);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -327,6 +357,7 @@ int main(void)
 		several_test(an_old_store_of_the_same_term_is_repaired),
 		several_test(an_old_store_that_a_newer_index_confirms_is_accepted),
 		several_test(an_only_voter_starts_with_an_old_store_among_newer_ones),
+		cmocka_unit_test(every_combination_of_facts_has_its_verdict),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }
