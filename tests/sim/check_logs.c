@@ -420,8 +420,10 @@ static bool is_right(const struct node *node, const struct service_command *comm
 	log = &check->logs[command->value];
 	if (command->kind == SERVICE_CREATE_LOG && status == 0 && log->created <= since)
 		return false;
-	/* A member with damaged metadata "may still show a log that was removed" (storage.md). */
-	const bool misses_removal = command->kind == SERVICE_FIND_LOG && look_logs_lost(node->cluster);
+	/* A cluster of one with damaged metadata "may still show a log that was removed" (storage.md). */
+	const bool misses_removal = command->kind == SERVICE_FIND_LOG && node->rotted &&
+	                            look_logs_lost(node->cluster) &&
+	                            machine_is_only_voter(&check->machine.members, node->id);
 	return strcmp(log->name, command->name) == 0 && (outlives(log, since) || misses_removal);
 }
 

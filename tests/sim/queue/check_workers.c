@@ -202,9 +202,8 @@ static void check_cancelled(const struct worker *worker)
 {
 	struct sim *sim = worker->sim;
 	const struct check_reader *reader = &sim->check.readers[worker->take.reader];
-	/* It has come back from a call that broke, and its record has gone to another worker meanwhile. */
-	const bool too_late = worker->resumes && worker->take.offset < reader->job_count &&
-	                      reader->jobs[worker->take.offset].acknowledged;
+	/* It has come back from an absence that began before the trial, so the narrow link is not to blame. */
+	const bool too_late = worker->resumes && worker->present_us < sim->trial.since_us;
 	/* Clocks differ a little. */
 	if (reader->timed && sim->world.now_us > worker->busy_us + WORKER_TIMEOUT_MS_MIN * WORLD_MS * 3 / 4)
 		check_failed(worker);

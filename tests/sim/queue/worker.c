@@ -148,6 +148,8 @@ static void fire(void *arg, uint64_t token)
 	if ((sim->schedule.hushed && !calm) || (worker_asks(worker) && node_asleep(worker->node)) || check_lags(sim))
 		return;
 	const bool broke = worker->node != NULL && (!worker_asks(worker) || take->status == -ESHUTDOWN);
+	if (!broke && worker->node != NULL && (!worker->resumes || take->state == SERVICE_TAKE_IN_HAND))
+		worker->present_us = sim->world.now_us;
 	const unsigned leaving = take->state == SERVICE_TAKE_WAITING && features_on(sim, FEATURE_AGENDA) ? 200 : 30;
 	if (broke ||
 	    (worker->node != NULL && take->state != SERVICE_TAKE_OVER && !calm && world_chance(&sim->world, leaving))) {

@@ -22,6 +22,7 @@ struct worker {
 	uint64_t busy_us;  /* when it got its record, or last said that it is working */
 	uint64_t pause_us; /* between its turns, on average */
 	uint64_t turn;     /* which of its events counts */
+	uint64_t present_us; /* when its call was last seen to work; if it resumes, to have its record */
 	bool resumes;
 	struct service_word word; /* the last one that it has said of this take, by jobs.h */
 	struct times_moment said; /* us 0: none */
