@@ -43,6 +43,7 @@ static void draw_size(struct sim *sim)
 	const bool aimed = sim->aim.kind != AIM_NONE;
 	if (aimed && (drawn < 3 || drawn > 5 || sim->aim.kind == AIM_PAIR))
 		drawn = 3;
+	drawn += sim->aim.kind == AIM_RELAPSE && drawn == 3; /* one joins late */
 	sim->node_count = sim->options.members != 0 ? sim->options.members : drawn;
 	sim->voters = aimed || world_chance(world, 700) ? sim->node_count
 	                                                : (unsigned)world_between(world, 1, sim->node_count);

@@ -4,7 +4,7 @@ sim_lib = static_library('sim', 'check.c', 'check_answers.c', 'check_end.c', 'ch
   'look.c', 'narrow.c', 'net.c', 'node.c', 'runner.c', 'schedule.c', 'schedule_alien.c', 'schedule_away.c', 'schedule_clock.c', 'schedule_copy.c', 'schedule_disk.c', 'settle.c', 'space.c', 'world.c',
   'check_logs.c', 'check_readers.c', 'queue/check_workers.c', 'check_producers.c', 'configs.c', 'coordinator.c', 'coordinator_rosters.c', 'holder.c', 'queue/jobs.c', 'queue/letters.c', 'producer.c',
   'queue/agenda.c', 'queue/shifts.c', 'queue/times.c', 'queue/waiting.c', 'queue/worker.c', 'schedule_logs.c', 'trial.c', 'trial_space.c', 'waits.c',
-  'damage/aim.c', 'damage/check_memory.c', 'damage/schedule_loss.c', 'damage/schedule_rot.c', 'damage/strike.c',
+  'damage/aim.c', 'damage/check_memory.c', 'damage/relapse.c', 'damage/schedule_loss.c', 'damage/schedule_rot.c', 'damage/strike.c',
   'excuses/clocks.c', 'excuses/durable.c', 'excuses/excuses.c', 'excuses/proposals.c', 'excuses/shares.c',
   'features/backups.c', 'features/early.c', 'features/features.c', 'features/ids.c', 'features/operator.c', 'features/pairs.c', 'features/parts.c', 'features/refusals.c',
   'keys/check_changes.c', 'keys/check_passes.c', 'keys/check_reads.c', 'keys/lockers.c', 'keys/truth.c', 'keys/users.c', '../cluster/crashes.c',

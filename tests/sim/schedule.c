@@ -425,7 +425,7 @@ void schedule_cuts(struct node *node)
 {
 	struct world *world = &node->sim->world;
 	bool may = schedule_happens(node->sim, FAULT_MIDST) && !node->sim->schedule.calm && !node->troubled;
-	aim_remember(node);
+	aim_cuts(node);
 	if (may && world_chance(world, 400))
 		node_arm(node, (unsigned)world_between(world, 1, 8), true);
 }

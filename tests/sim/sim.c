@@ -242,6 +242,8 @@ static const char *const event_names[SIM_EVENT_COUNT] = {[SIM_RAISED] = "raised"
                                                          [SIM_PAST_MARK] = "past_mark",
                                                          [SIM_LOST_WRITE] = "lost_write",
                                                          [SIM_MISDIRECTED] = "misdirected",
+                                                         [SIM_RELAPSE] = "relapse",
+                                                         [SIM_RELAPSE_JOINED] = "relapse_joined",
                                                          [SIM_PAIR_ROT] = "pair_rot",
                                                          [SIM_BLACKOUT] = "blackout",
                                                          [SIM_BLACKOUT_TORN] = "blackout_torn",

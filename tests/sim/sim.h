@@ -111,6 +111,8 @@ enum sim_event {
 	SIM_PAST_MARK,   /* a strike has damaged a member's last write */
 	SIM_LOST_WRITE,
 	SIM_MISDIRECTED,
+	SIM_RELAPSE,         /* lost writes have brought cut entries back into a sealed segment, */
+	SIM_RELAPSE_JOINED,  /* and then a member has joined */
 	SIM_PAIR_ROT,        /* two of three members had rot in different records, and the third stayed away */
 	SIM_BLACKOUT,        /* all members have lost power, and a minority stayed away */
 	SIM_BLACKOUT_TORN,   /* and it tore a frame */

@@ -14,8 +14,8 @@
 
 void aim_init(struct sim *sim)
 {
-	static const enum aim_kind kinds[] = {AIM_STRIKES, AIM_STRIKES, AIM_STRIKES,  AIM_STRIKES,
-	                                      AIM_STRIKES, AIM_STRIKES, AIM_BLACKOUT, AIM_PAIR};
+	static const enum aim_kind kinds[] = {AIM_STRIKES, AIM_STRIKES,  AIM_STRIKES, AIM_STRIKES, AIM_STRIKES,
+	                                      AIM_STRIKES, AIM_BLACKOUT, AIM_PAIR,    AIM_RELAPSE, AIM_RELAPSE};
 	const struct sim_options *options = &sim->options;
 	if (options->aim == AIM_BY_SEED ? options->seed % 3 != 2 : options->aim == AIM_NEVER)
 		return;
@@ -28,6 +28,7 @@ void aim_finish(struct sim *sim)
 {
 	for (unsigned i = 0; i < NET_NODES_MAX; i++)
 		memory_disk_destroy(sim->aim.seen[i].past);
+	relapse_finish(sim);
 }
 
 uint64_t aim_faults(struct sim *sim, uint64_t drawn)
@@ -40,6 +41,10 @@ uint64_t aim_faults(struct sim *sim, uint64_t drawn)
 		return drawn & ~FAULT_BIT(FAULT_STRIKE);
 	if (sim->aim.kind == AIM_STRIKES)
 		return (drawn & (brief | FAULT_BIT(FAULT_JOIN))) | FAULT_BIT(FAULT_STRIKE) | FAULT_BIT(FAULT_TRANSFER);
+	/* A trim would mostly delete the segment first. */
+	if (sim->aim.kind == AIM_RELAPSE)
+		return (drawn & brief & ~(world_chance(&sim->world, 700) ? FAULT_BIT(FAULT_TRIM) : 0)) |
+		       FAULT_BIT(FAULT_STRIKE);
 	/* Most blackouts should meet a cluster that has a leader. */
 	if (sim->aim.kind == AIM_BLACKOUT && world_chance(&sim->world, 700))
 		drawn &= FAULT_BIT(FAULT_DUPLICATE) | FAULT_BIT(FAULT_DRIFT);
@@ -57,13 +62,26 @@ uint32_t aim_record_size_max(struct sim *sim)
 
 /* ---- Strikes ---- */
 
-void aim_remember(struct node *node)
+/* Keeps a copy of the member's disk, from which a later strike may bring back a page. */
+static void remember(struct node *node)
 {
 	struct aim_seen *seen = &node->sim->aim.seen[node->index];
 	if (node->sim->aim.kind != AIM_STRIKES || node->sim->schedule.calm)
 		return;
 	memory_disk_destroy(seen->past);
 	seen->past = memory_disk_clone(node->memory);
+}
+
+static bool relapses(const struct sim *sim)
+{
+	return sim->aim.kind == AIM_RELAPSE && schedule_happens(sim, FAULT_STRIKE);
+}
+
+void aim_cuts(struct node *node)
+{
+	remember(node);
+	if (relapses(node->sim))
+		relapse_cuts(node);
 }
 
 static bool may_strike(const struct node *node)
@@ -170,7 +188,7 @@ void aim_look(struct node *node)
 	seen->term = log_term(log, seen->durable);
 	seen->members_entry = log_configuration(log, seen->durable);
 	if (world_chance(world, 100))
-		aim_remember(node);
+		remember(node);
 	if (sim->aim.pending || sim->schedule.damaged != 0 || !schedule_happens(sim, FAULT_STRIKE))
 		return;
 	if (seen->members_entry > was.members_entry && look_voters(node->cluster) >= 3 && world_chance(world, 250))
@@ -201,6 +219,8 @@ static void fire_trim(void *arg, uint64_t token)
 
 void aim_start(struct sim *sim)
 {
+	if (relapses(sim))
+		relapse_start(sim);
 	if (sim->aim.kind == AIM_BLACKOUT && sim->aim.large)
 		world_after(&sim->world, sim->schedule.end_us - TRIMS * TRIM_US, fire_trim, sim, 0);
 	if (sim->aim.kind == AIM_BLACKOUT)
@@ -241,6 +261,7 @@ static void rot_pair(struct sim *sim)
 
 void aim_end(struct sim *sim)
 {
+	relapse_end(sim);
 	if (sim->aim.kind != AIM_BLACKOUT && sim->aim.kind != AIM_PAIR)
 		return;
 	for (struct node *node = sim->nodes; node < sim->nodes + sim->node_count; node++)

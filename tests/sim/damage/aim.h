@@ -6,10 +6,12 @@
  *
  * Some aimed lives have no strikes, and end with a *blackout*: all members lose power in the midst of their writes, and
  * a minority stays away. Others end with rot in different records of two members, while the third stays away. In both
- * cases the members that return must elect a leader, and none may be on probation. */
+ * cases the members that return must elect a leader, and none may be on probation. In yet others, lost writes bring
+ * back entries that a leader has replaced, and then a member joins (relapse.c). */
 #ifndef CLOG_TESTS_SIM_DAMAGE_AIM_H
 #define CLOG_TESTS_SIM_DAMAGE_AIM_H
 
+#include <stddef.h>
 #include <stdint.h>
 
 #include "tests/sim/net.h"
@@ -21,7 +23,7 @@ struct sim;
 /* Which lives are aimed. */
 enum aim_choice { AIM_BY_SEED, AIM_NEVER, AIM_ALWAYS };
 
-enum aim_kind { AIM_NONE, AIM_STRIKES, AIM_BLACKOUT, AIM_PAIR };
+enum aim_kind { AIM_NONE, AIM_STRIKES, AIM_BLACKOUT, AIM_PAIR, AIM_RELAPSE };
 
 /* What a strike is meant to hit. */
 enum aim_target { AIM_LAST_WRITE, AIM_TERM, AIM_MEMBERS, AIM_METADATA, AIM_TARGETS };
@@ -32,6 +34,16 @@ struct aim_seen {
 	struct memory_disk *past; /* its disk at an earlier time, which a lost write brings back; or NULL */
 };
 
+struct relapse {
+	struct node *node;          /* whose log was cut; NULL: none is awaited */
+	struct memory_disk *before; /* its disk before the cut */
+	uint64_t store;             /* the first entry of the store that was cut */
+	size_t begin, end;          /* of the cut frames in it */
+	uint64_t isolate_us;        /* no leader is cut off before */
+	struct node *heir;          /* it has had a relapse, and is to lead; or NULL */
+	struct node *newcomer;      /* it starts only then; or NULL */
+};
+
 struct aim {
 	enum aim_kind kind;
 	bool large;      /* records are so large that trimmed stores are reused */
@@ -39,6 +51,7 @@ struct aim {
 	bool blacks_out; /* the blackout is near, or has begun */
 	bool ended;      /* the blackout, or the rot at two members, has happened */
 	struct aim_seen seen[NET_NODES_MAX];
+	struct relapse relapse;
 };
 
 /* ---- aim.c ---- */
@@ -54,10 +67,17 @@ uint32_t aim_record_size_max(struct sim *sim);
 void aim_start(struct sim *sim);
 /* A step of the member is over. */
 void aim_look(struct node *node);
-/* Keeps a copy of the member's disk, from which a later strike may bring back a page. */
-void aim_remember(struct node *node);
+/* The member's log is about to be cut. */
+void aim_cuts(struct node *node);
 /* The trouble is over: ends a blackout, or lets the two members rot. */
 void aim_end(struct sim *sim);
+
+/* ---- relapse.c: each is called by the function of aim.c with the same verb ---- */
+
+void relapse_start(struct sim *sim);
+void relapse_cuts(struct node *node);
+void relapse_end(struct sim *sim);
+void relapse_finish(struct sim *sim);
 
 /* ---- strike.c ---- */
 
