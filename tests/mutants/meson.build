@@ -1,7 +1,7 @@
 # The cluster's unit tests, linked once more with members that can be made mutants.
 mutants_lib = static_library('mutants', 'mutants.c', 'switch.c', include_directories: root, c_args: '-DCLOG_MUTANTS')
 mutants_dep = declare_dependency(link_whole: mutants_lib, dependencies: test_disk_dep,
-  link_args: ['-Wl,--wrap=memory_disk_door', '-Wl,--wrap=log_job_run'])
+  link_args: ['-Wl,--wrap=memory_disk_door', '-Wl,--wrap=log_job_run', '-Wl,--wrap=expect_header'])
 
 # With the product's limits, unlike the simulator's. Only short tests run it, so a quick build counts most.
 hooked_lib = static_library('cluster_hooked', cluster_sources, cluster_switches, 'chosen.c', include_directories: root,

@@ -36,6 +36,7 @@ struct mutant {
 	const char *ignored_sync; /* the disk forgets the syncs of what ends so */
 	const char *lost_ending;  /* it loses the files that end so */
 	bool no_resize;           /* it lacks that call */
+	bool any_term;            /* the log reads a frame of any term */
 	enum mutant_cut cut;
 
 	uint64_t bound; /* the simulator catches it within so many seeds; 0: too rarely for a hunt */

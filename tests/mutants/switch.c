@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "cluster/raft/shim.h"
+#include "log/segment/expect.h"
 #include "log/writing/job.h"
 #include "tests/disk/memory.h"
 #include "tests/mutants/mutants.h"
@@ -10,6 +11,8 @@ struct log_disk *__real_memory_disk_door(struct memory_disk *disk);
 struct log_disk *__wrap_memory_disk_door(struct memory_disk *disk);
 void __real_log_job_run(struct log_job *job);
 void __wrap_log_job_run(struct log_job *job);
+int __real_expect_header(const unsigned char *bytes, uint64_t entry, uint64_t term, struct frame_header *header);
+int __wrap_expect_header(const unsigned char *bytes, uint64_t entry, uint64_t term, struct frame_header *header);
 
 static struct mutant current;
 static struct log_disk sound; /* the calls of a disk in memory */
@@ -69,4 +72,11 @@ void __wrap_log_job_run(struct log_job *job)
 	if (!cutting || current.cut != CUT_NOT_DONE)
 		__real_log_job_run(job);
 	cutting = false;
+}
+
+int __wrap_expect_header(const unsigned char *bytes, uint64_t entry, uint64_t term, struct frame_header *header)
+{
+	if (current.any_term && frame_decode_header(bytes, header) == 0)
+		term = header->shown.term;
+	return __real_expect_header(bytes, entry, term, header);
 }

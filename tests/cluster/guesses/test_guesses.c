@@ -139,6 +139,24 @@ static void a_member_that_lacks_an_applied_entry_confirms_no_end(void **state)
 	assert_int_equal(many_log(1, log).next_offset, 1);
 }
 
+static void a_member_that_may_have_missed_a_removal_finds_no_log_until_its_repair(void **state)
+{
+	several_found_warm(&several, 3);
+	assert_int_equal(MANY(0, REMOVE_LOG, .log = many_create(0, "gone")), 0);
+	const uint64_t hidden = guess_last(0);
+	many_fill(0, SERVICE_DEFAULT_LOG, 3, 10);
+	several_pass(&several, 2 * CLUSTER_IDLE_MS);
+	several_kill(&several, 1);
+	guess_flip(1, hidden, 20);
+	several.filter = lose_repairs;
+	several_open(&several, 1);
+	several_pass(&several, 1000);
+	assert_int_equal(MANY(1, FIND_LOG, .name = "gone"), -EUCLEAN);
+	several.filter = NULL;
+	several_pass(&several, 3 * FETCH_MS);
+	assert_int_equal(MANY(1, FIND_LOG, .name = "gone"), -ENOENT);
+}
+
 /* The state machine needs no barrier, so no replay follows its repair. */
 static void a_repaired_last_entry_is_applied_without_a_later_one(void **state)
 {
@@ -307,6 +325,56 @@ static void a_hidden_first_entry_is_not_taken_for_missing(void **state)
 	guess_expect_all_whole(offset, "precious");
 }
 
+/* ---- Replaced entries ---- */
+
+/* Node 0 stores a record that never commits. It gets the next leader's entries instead, up to a sealed segment, and then
+ * its disk loses the writes to that page. Returns the offset of the record that has replaced the first. */
+static uint64_t bring_back(uint32_t log)
+{
+	static struct sent sent;
+	unsigned char page[MEMORY_PAGE_SIZE];
+	sent = (struct sent){0};
+	several_isolate(&several, 0, true);
+	many_send_text(0, &sent, log, "never committed");
+	several_pass(&several, 2 * CLUSTER_IDLE_MS);
+	const size_t at = (size_t)guess_place(0, guess_last(0)) / sizeof page * sizeof page;
+	memcpy(page, memory_disk_bytes(guess_disk(0), STORE, &(size_t){0}) + at, sizeof page);
+	assert_non_null(memmem(page, sizeof page, "never committed", strlen("never committed")));
+	several_kill(&several, 0);
+	several_isolate(&several, 0, false);
+	const size_t leader = several_lead(&several);
+	const uint64_t offset = many_log(leader, log).next_offset;
+	sent = (struct sent){0};
+	many_send_text(leader, &sent, log, "committed");
+	assert_int_equal(several_answer(&several, &sent), 0);
+	several_open(&several, 0);
+	several_fill(&several, leader, 20, 2000);
+	several_pass(&several, 2 * CLUSTER_IDLE_MS);
+	several_elect(&several, 0);
+	memory_disk_poke(guess_disk(0), STORE, at, page, sizeof page);
+	return offset;
+}
+
+static void a_replaced_entry_that_is_back_is_neither_served_nor_sent(void **state)
+{
+	several_found_warm(&several, 3);
+	const uint64_t offset = bring_back(SERVICE_DEFAULT_LOG);
+	several_open_at(&several, 3, 0);
+	guess_expect_all_whole(offset, "committed");
+}
+
+static void nor_is_it_archived(void **state)
+{
+	several_found_warm(&several, 3);
+	const uint32_t log = many_create(0, "quiet");
+	const uint64_t offset = bring_back(log);
+	several_fill(&several, 0, 20, 2000);
+	assert_int_equal(several_trim(&several, 0, several_end(&several, 0)), 0);
+	several_pass(&several, SEVERAL_LONG_MS);
+	assert_null(memory_disk_bytes(guess_disk(0), STORE, &(size_t){0}));
+	many_expect_text(0, log, offset, "committed");
+}
+
 /* ---- The vote ---- */
 
 static void a_vote_survives_the_loss_of_its_write(void **state)
@@ -340,6 +408,9 @@ int main(void)
 		several_test(guessed_entries_before_one_of_the_leaders_own_term_stay),
 		several_test(a_member_that_has_cut_all_its_entries_starts_again),
 		several_test(a_hidden_first_entry_is_not_taken_for_missing),
+		several_test(a_replaced_entry_that_is_back_is_neither_served_nor_sent),
+		several_test(nor_is_it_archived),
+		several_test(a_member_that_may_have_missed_a_removal_finds_no_log_until_its_repair),
 		several_test(a_vote_survives_the_loss_of_its_write),
 	};
 	member_hush();
