@@ -343,6 +343,13 @@ int gate_take(struct gate_caller *caller, const char *log)
 	               "one");
 }
 
+int gate_hold(struct gate_caller *caller, const char *log, const struct service_hold *hold)
+{
+	if (!service_reader_is_reserved(caller->service, hold->reader))
+		return 0;
+	return hold->saves ? gate_check(caller, AUTH_ADMIN, log) : refuse(caller, REFUSAL_HISTORY_READER, NULL);
+}
+
 void gate_commit(struct gate_caller *caller, struct service_command *command)
 {
 	struct service_log log;

@@ -80,6 +80,9 @@ const char *gate_dead_letter_name(const struct gate_caller *caller, const struct
 struct service_activity gate_activity(const struct gate_caller *caller, const struct service_reader *reader);
 /* Checks that the caller may take a job from a reader of that log. Call it before service_take. As gate_check. */
 int gate_take(struct gate_caller *caller, const char *log);
+/* Checks that the caller, who has the right consume on that log, may get or renew this hold. As gate_check; also
+ * -EPERM, as from service_hold. Only an interface that lets its callers set hold->saves needs it. */
+int gate_hold(struct gate_caller *caller, const char *log, const struct service_hold *hold);
 /* Checks the caller's rights for each row of a SERVICE_COMMIT, just before service_command. A refused row gets an error
  * of gate_check, or -EIDRM, as its status. */
 void gate_commit(struct gate_caller *caller, struct service_command *command);

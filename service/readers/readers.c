@@ -29,6 +29,12 @@ int service_reader_find(struct service *service, uint32_t log, const char *name,
 	return 0;
 }
 
+bool service_reader_is_reserved(struct service *service, uint32_t id)
+{
+	struct service_reader reader;
+	return service_reader(service, id, &reader) == 0 && service_reader_is_history(&reader);
+}
+
 bool service_reader_next(struct service *service, uint32_t log, const char *after, struct service_reader *reader)
 {
 	const struct service_reader *found = from(service, log, after, true);
@@ -52,6 +58,7 @@ int service_hold(struct service *service, struct service_hold *hold, void (*cb)(
 	                              .worker = hold->worker,
 	                              .user = hold->user,
 	                              .checks = hold->checks,
+	                              .saves = hold->saves,
 	                              .cb = cb,
 	                              .arg = arg};
 	if (hold->token == 0)

@@ -19,7 +19,10 @@
 #define SERVICE_READERS_MAX 10000u  /* the most readers, in all logs together */
 #define SERVICE_READER_SLOTS 16384u /* the ids of the readers that exist at one time differ modulo this */
 #define SERVICE_HOLDS_MAX 16384u    /* the limit of a member's pool of consumers that hold or await a reader */
-/* The reader with which `clog history save` holds retention back. */
+/* The reader with which `clog history save` holds retention back. Its offset vouches that the records below it are
+ * saved, so only a hold with `saves` consumes from it. Other holds, takes, SERVICE_SKIP and SERVICE_COMMIT fail with
+ * -EPERM (REFUSAL_HISTORY_READER), whoever asks. That hold, and each command that creates, changes or removes the
+ * reader, needs the right admin. */
 #define SERVICE_HISTORY_READER "clog.history"
 
 /* What a reader's `keep` holds back from retention (excess.h), as last measured. All 0 from an older member. */
@@ -74,11 +77,13 @@ static inline void service_reader_set_flags(struct service_reader *owner, unsign
 	SERVICE_FLAG_WRITE(, of_group, , SERVICE_OF_GROUP_BIT, )
 }
 
-/* Gives the reader with the id, or -EIDRM. This and the next two functions know a log's readers at least as of the last
- * SERVICE_FIND_READERS for it. */
+/* Gives the reader with the id, or -EIDRM. This and the next three functions know a log's readers at least as of the
+ * last SERVICE_FIND_READERS for it. */
 int service_reader(struct service *service, uint32_t id, struct service_reader *reader);
 /* Gives a log's reader with the name, or -ENOENT. */
 int service_reader_find(struct service *service, uint32_t log, const char *name, struct service_reader *reader);
+/* Whether the reader with the id is SERVICE_HISTORY_READER. */
+bool service_reader_is_reserved(struct service *service, uint32_t id);
 /* Lists a log's readers by name: gives the first one after that name, which is "" at first and may be reader->name.
  * False at the end. */
 bool service_reader_next(struct service *service, uint32_t log, const char *after, struct service_reader *reader);
@@ -121,6 +126,7 @@ struct service_hold {
 	struct service_worker worker;
 	struct pool_user user; /* the principal whose share of the holds this takes (gate_user) */
 	bool checks; /* the caller wants the service to maintain for_takes and checked_end */
+	bool saves;  /* it acknowledges only records that it has saved as history; an interface first asks gate_hold */
 	/* Kept up to date by the service. */
 	int status; /* 0, or why the hold has ended: -EIDRM (reader or log removed), -ESHUTDOWN, -EHOSTUNREACH */
 	/* The caller may hand out records. False while another process holds the reader, and while this member cannot
@@ -149,7 +155,8 @@ struct service_hold {
 
 /* Acquires the reader as soon as it is free, and keeps renewing the lease. cb is called whenever a field of the hold
  * has changed; it may make any call. -EIDRM, -EAGAIN (SERVICE_HOLDS_MAX), -ESHUTDOWN, -EHOSTUNREACH (this member lacks
- * the log, or lags), -EINVAL (no token), -ESTALE (the proof is too weak: use a new token), -ENOMEM. */
+ * the log, or lags), -EINVAL (no token), -ESTALE (the proof is too weak: use a new token), -ENOMEM, -EPERM
+ * (SERVICE_HISTORY_READER). */
 int service_hold(struct service *service, struct service_hold *hold, void (*cb)(struct service_hold *hold, void *arg),
                  void *arg);
 /* Clears hold->held, without a call of cb, if the lease has run out by the loop's clock. A timer does that as well, but
