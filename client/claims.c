@@ -212,6 +212,7 @@ int claims_hold(struct service *service, struct service_hold *hold)
 	claim->request.reader_id = hold->reader;
 	claim->request.token = hold->token;
 	claim->request.pid = hold->worker.pid;
+	claim->request.saves = hold->saves;
 	claim->request.pauses = claim->request.pages = true;
 	CHAIN_JOIN(claims->first, claim, next, place);
 	hold->state = claim;

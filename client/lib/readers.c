@@ -225,7 +225,7 @@ static int hold(struct clog_reader **reader, struct clog_log *log, const char *n
 		*reader = made;
 	else
 		free(made);
-	return status;
+	return status == -EPERM ? clog_error_refuse(&log->cause, REFUSAL_HISTORY_READER) : status;
 }
 
 int clog_reader_open(struct clog_reader **reader, const struct clog_options *options, const char *log_name,

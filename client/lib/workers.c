@@ -59,6 +59,7 @@ static void explain(struct clog_log *log, int status)
 		{ETIMEDOUT, REFUSAL_TIMED_OUT,
 	         "timed out waiting for the cluster to confirm the request; it may still take effect"},
 		{EIDRM, REFUSAL_READER_REMOVED, "the reader was removed"},
+		{EPERM, REFUSAL_HISTORY_READER, "this reader is reserved for 'clog history save'"},
 	};
 	for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
 		if (rows[i].error == -status) {

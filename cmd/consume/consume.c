@@ -98,6 +98,10 @@ static int print_all(struct jobs_source *source)
 
 static int explain(const struct jobs_source *source, int error)
 {
+	if (error == -EPERM) {
+		clog_error_refuse(source->err, REFUSAL_HISTORY_READER);
+		return CLOG_FAILED;
+	}
 	if (error != -EIDRM)
 		return remote_fail(source->remote, error, "cannot read the reader's next record", source->err);
 	return clog_fail(source->err, error, "the reader or its log was removed");
@@ -107,6 +111,8 @@ static int hold(struct jobs_source *source)
 {
 	struct remote *remote = source->remote;
 	int rc = client_consumer_open(&source->consumer, &remote->loop, remote->service, &source->reader, source->end);
+	if (rc == -EPERM)
+		return explain(source, rc);
 	if (rc != 0)
 		return remote_fail(remote, rc, "cannot start consuming from the reader", source->err);
 	const int status = source->options->command != NULL ? jobs_run(source) : print_all(source);

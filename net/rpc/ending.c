@@ -46,6 +46,8 @@ void call_fail_reader(struct call *call, int error)
 {
 	if (error == -EIDRM)
 		call_refuse_as(call, REFUSAL_READER_REMOVED, NULL);
+	else if (error == -EPERM)
+		call_refuse_as(call, REFUSAL_HISTORY_READER, NULL);
 	else
 		call_fail(call, error);
 }

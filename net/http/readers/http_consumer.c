@@ -59,6 +59,8 @@ static void refuse(struct http_request *request, int status)
 {
 	if (status == -EIDRM)
 		http_answer_refusal(request, REFUSAL_READER_REMOVED, NULL);
+	else if (status == -EPERM)
+		http_answer_refusal(request, REFUSAL_HISTORY_READER, NULL);
 	else if (status == -EBUSY)
 		http_answer_refusal(request, REFUSAL_READER_IN_USE, NULL);
 	else if (status == -ETIMEDOUT)

@@ -61,6 +61,8 @@ static void answer(struct http_request *request, int status)
 		http_answer_refusal(request, REFUSAL_JOB_LOST, NULL);
 	else if (status == -EIDRM)
 		http_answer_refusal(request, REFUSAL_READER_REMOVED, NULL);
+	else if (status == -EPERM)
+		http_answer_refusal(request, REFUSAL_HISTORY_READER, NULL);
 	else if (status == -ETIMEDOUT)
 		HTTP_ERROR(request, status,
 		           .sentence = "the outcome is unknown: timed out waiting for the job's result to be committed",

@@ -106,6 +106,7 @@ int16_t coordinator_code(int status)
 		return KAFKA_OK;
 	case EACCES:
 	case EKEYREJECTED:
+	case EPERM:
 		return KAFKA_GROUP_AUTHORIZATION_FAILED;
 	case EAGAIN:
 	case ENOMEM:

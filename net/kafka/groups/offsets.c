@@ -43,6 +43,8 @@ int offsets_give(struct request *request, bool holds, service_command_cb cb)
 		gate_commit(&request->connection->caller, command);
 		rc = service_command(request->kafka->service, command, cb, request);
 	}
+	if (rc == -EPERM)
+		conn_tell(request->connection, NULL, refusal_row(REFUSAL_HISTORY_READER)->sentence);
 	if (rc != SERVICE_PENDING)
 		command->status = rc < 0 ? rc : 0;
 	return rc;

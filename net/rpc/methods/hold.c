@@ -178,9 +178,19 @@ static const char *why_too_old(const struct call *call, const Clog__V1__HoldRequ
 	return NULL;
 }
 
+/* The saver of 0.8.0 does not set `saves`. It is the only holder of that version that reports no progress: the others
+ * do so before they hand out their first record. */
+static bool is_saver(const struct call *call, const Clog__V1__HoldRequest *request)
+{
+	return request->saves || (!call->request.has_agent && request->progress == 0);
+}
+
 static void renew(struct call *call, const Clog__V1__HoldRequest *request, const struct service_reader *reader)
 {
-	struct service_hold key = {.reader = request->reader_id, .token = request->token};
+	struct service_hold key = {
+		.reader = request->reader_id, .token = request->token, .saves = is_saver(call, request)};
+	if (!allow_verdict(call, gate_hold(&call->caller, call->log.name, &key)))
+		return;
 	key.user = gate_user(&call->caller);
 	gate_worker(&call->caller, request->pid, &key.worker);
 	struct hold *const *found = tfind(&key, &call->rpc->hold_tree, compare);

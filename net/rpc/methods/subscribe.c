@@ -140,7 +140,7 @@ static bool subscribe(struct call *call, const Log__V1__ConsumeReaderRequest *re
 	if (own->holding)
 		call_wait(call, &call->rpc->subscribed);
 	else
-		call_fail(call, rc);
+		call_fail_reader(call, rc);
 	return true;
 }
 
