@@ -199,6 +199,8 @@ static const struct row {
          "open the file again. For slow jobs, add a longer timeout= to 'delivery' with '>>'"},
 	{ENODATA, NODE_READER, OP(WRITE), "cannot acknowledge more than was read",
          "read the lines from this descriptor first"},
+	{EPERM, NODE_READER, READ | OP(WRITE), "this reader is reserved for 'clog history save'",
+         "use a reader of your own, or read the saved records with 'clog read --history PLACE'"},
 	{EBUSY, NODE_READER, READ, "another consumer is using the reader",
          "see its 'holders', or create a reader of your own"},
 	{EINVAL, NODE_LOG, OP(READ), "this file does not support splice(2), sendfile(2) or mmap(2)", "use read(2)",
