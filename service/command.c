@@ -114,7 +114,10 @@ enum service_right service_command_right(struct service *service, const struct s
 	if (command->kind == SERVICE_REDRIVE) /* a redrive does not change the reader, so `keep` does not matter */
 		return service_take_right(service);
 	if (row->subject == SERVICE_OF_READER && service_reader(service, command->reader, &reader) == 0 &&
-	    (reader.keep || (reader.paused && command->kind == SERVICE_REMOVE_READER)))
+	    (reader.keep || service_reader_is_history(&reader) ||
+	     (reader.paused && command->kind == SERVICE_REMOVE_READER)))
+		return SERVICE_RIGHT_ADMIN;
+	if (command->kind == SERVICE_CREATE_READER && strcmp(command->name, SERVICE_HISTORY_READER) == 0)
 		return SERVICE_RIGHT_ADMIN;
 	if (command->kind != SERVICE_CREATE_READER && command->kind != SERVICE_DELIVERY &&
 	    command->kind != SERVICE_SKIP && command->kind != SERVICE_WAKE)

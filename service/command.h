@@ -324,8 +324,8 @@ int service_command(struct service *service, struct service_command *command, se
 unsigned service_command_level(const struct service_command *command);
 
 /* The right that this command requires now. That is the one in its kind's row, but admin in three cases: to change a
- * reader that has `keep`, since that affects retention; to remove a paused reader, since a new one with its name would
- * run; and to raise the cluster's format level. */
+ * reader that has `keep`, or to create or change SERVICE_HISTORY_READER, since that affects retention; to remove a
+ * paused reader, since a new one with its name would run; and to raise the cluster's format level. */
 enum service_right service_command_right(struct service *service, const struct service_command *command);
 
 /* What a member lacks that is too old for the command with these arguments, for a message. Static. */

@@ -196,6 +196,8 @@ static int explain_reader(struct service *service, const struct service_command 
 	case -EOVERFLOW:
 		return clog_error_as(cause, REFUSAL_TOO_MANY_MARKS, "%s; acknowledge or skip those first",
 		                     refusal_row(REFUSAL_TOO_MANY_MARKS)->sentence);
+	case -EPERM:
+		return clog_error_refuse(cause, REFUSAL_HISTORY_READER);
 	case -EEXIST:
 		return clog_error_refuse(cause, REFUSAL_READER_EXISTS);
 	case -EMLINK:

@@ -75,6 +75,9 @@ int service_command(struct service *service, struct service_command *command, se
 		return -EINVAL;
 	if (command->kind == SERVICE_REMOVE_LOG && command->log == SERVICE_DEFAULT_LOG)
 		return -EPERM;
+	if ((command->kind == SERVICE_COMMIT && strcmp(command->name, SERVICE_HISTORY_READER) == 0) ||
+	    (command->kind == SERVICE_SKIP && service_reader_is_reserved(service, command->reader)))
+		return -EPERM;
 	if (command->kind == SERVICE_BREAK_LOCKS && command->lock_key.size > SERVICE_LOCK_KEY_MAX)
 		return -ESRCH; /* nobody can lock such a key */
 	command->status = 0;
