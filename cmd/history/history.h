@@ -7,7 +7,10 @@
  *
  *     history_file.h   writes, checks and decodes one file
  *     place.h          stores, fetches and lists files: place_folder.c in a folder, place_rclone.c through rclone
+ *     rclone_settings.h  keeps the user's settings of rclone from changing what it does for clog
+ *     rclone_error.h   finds the cause in rclone's messages
  *     life.h           the files of one life of a log. Their names are the index
+ *     lineage.h        notices files and a cluster that have other records at the same offsets
  *     transfer.h       stores or fetches one file on a thread of its own
  *     save.h           `clog history save`, with the rules that make it safe
  *     cut.h            reads the records of one file from the cluster

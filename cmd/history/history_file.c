@@ -193,7 +193,7 @@ static int split(const struct buffer *file, struct history_head *head, ZSTD_inBu
 	const char *const bytes = file->data;
 	struct stored_head stored;
 	uint32_t checksum;
-	if (file->size < HISTORY_FILE_SIZE_MIN || file->size > HISTORY_FILE_SIZE_MAX)
+	if (!history_file_size_is_valid(file->size))
 		return -EBADMSG;
 	const size_t end = file->size - sizeof checksum;
 	memcpy(&checksum, bytes + end, sizeof checksum);
@@ -318,6 +318,7 @@ static bool rows_fit(struct history_records *records)
 	for (uint32_t i = 1; fits && i < records->head.count; i++)
 		fits = take_row(records) && record->time_ns - day_ns < HISTORY_FILE_DAY_NS;
 	records->last_ns = record->time_ns;
+	records->last_entry = record->entry;
 	return fits && records->row == records->table.size &&
 	       records->data + record->size + record->newline == buffer_end(&records->stream);
 }

@@ -14,6 +14,12 @@
 #define HISTORY_FILE_SIZE_MAX (34U << 20)
 #define HISTORY_FILE_DAY_NS (UINT64_C(86400) * 1000000000)
 
+/* Whether a file with so many bytes can be intact. */
+static inline bool history_file_size_is_valid(uint64_t size)
+{
+	return size >= HISTORY_FILE_SIZE_MIN && size <= HISTORY_FILE_SIZE_MAX;
+}
+
 /* Describes a file's records. Two files with the same head have the same records. */
 struct history_head {
 	uint64_t cluster;
@@ -56,7 +62,7 @@ void history_writer_finish(struct history_writer *writer);
 struct history_records {
 	/* For the caller to read. */
 	struct history_head head;
-	uint64_t last_ns;             /* the time of the last record */
+	uint64_t last_ns, last_entry; /* the time and the entry of the last record */
 	struct buffer stream;         /* the bytes of all records */
 	struct service_record record; /* the current one, without its term and checksum */
 	const char *data;             /* its value and newline, in `stream` */
