@@ -7,11 +7,15 @@
 #include "base/clock/clock.h"
 #include "base/error/advice.h"
 #include "base/parse/parse.h"
+#include "cmd/history/rclone_error.h"
+#include "cmd/history/rclone_settings.h"
 #include "service/service.h"
 
 #include <fcntl.h>
 #include <poll.h>
+#include <pthread.h>
 #include <signal.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <sys/mman.h>
 #include <sys/param.h>
@@ -23,8 +27,7 @@
 #define AGAIN_MS 500 /* before the second attempt; twice that before the third */
 #define PIPE_SIZE (1 << 20)
 #define LISTING_SIZE_MAX (16U << 20)
-#define COMPLAINT_SIZE 4096U /* bytes at the end of rclone's stderr in which its error is sought */
-#define QUOTED_SIZE 160      /* bytes at the end of that error, where its cause is, that a sentence quotes */
+#define COMPLAINT_SIZE (64U << 10) /* bytes at the end of rclone's stderr in which its error is sought */
 #define WORDS_MAX 16U
 
 enum { STATUS_NO_FOLDER = 3, STATUS_NO_FILE = 4, STATUS_NOT_RUN = 127 };
@@ -34,10 +37,12 @@ struct call {
 	const struct place *place;
 	const char *what; /* the verb for an error's sentence */
 	const char *path;
-	const char *words[5]; /* the command and its options */
-	int operand_size;     /* the bytes of `path` that belong to the operand */
-	bool is_folder;       /* the operand gets a final slash, which spares rclone a request */
-	struct buffer input;  /* borrowed */
+	const char *words[6]; /* the command and its options */
+	char **environment;
+	bool lacks_operand;
+	int operand_size;    /* the bytes of `path` that belong to the operand */
+	bool is_folder;      /* the operand gets a final slash, which spares rclone a request */
+	struct buffer input; /* borrowed */
 	struct buffer *output;
 	size_t output_max;
 };
@@ -47,7 +52,7 @@ struct call {
 static pid_t spawn(const struct call *call, const int streams[3])
 {
 	char operand[PLACE_NAME_SIZE + PLACE_PATH_SIZE + 1];
-	/* rclone's own ten retries take minutes to report that a store is down. It cannot repeat an upload anyway. */
+	/* rclone's own ten retries take minutes to report that a store is down. */
 	const char *words[WORDS_MAX] = {"rclone", "--retries=1", "--low-level-retries=3", "--ask-password=false",
 	                                "--s3-no-check-bucket"};
 	size_t count = 0;
@@ -56,7 +61,7 @@ static pid_t spawn(const struct call *call, const int streams[3])
 	for (const char *const *word = call->words; *word != NULL; word++)
 		words[count++] = *word;
 	words[count++] = "--";
-	words[count] = operand;
+	words[count] = call->lacks_operand ? nullptr : operand;
 	(void)snprintf(operand, sizeof operand, "%s%.*s%s", call->place->name + strlen(PLACE_RCLONE),
 	               call->operand_size, call->path, call->is_folder && call->operand_size > 0 ? "/" : "");
 	const pid_t parent = getpid(), pid = fork();
@@ -65,7 +70,7 @@ static pid_t spawn(const struct call *call, const int streams[3])
 	/* An upload must not outlive its saver, or it could overwrite what the next one has proven. */
 	if (prctl(PR_SET_PDEATHSIG, SIGKILL) == 0 && getppid() == parent && dup2(streams[0], STDIN_FILENO) >= 0 &&
 	    dup2(streams[1], STDOUT_FILENO) >= 0 && dup2(streams[2], STDERR_FILENO) >= 0)
-		execvp(words[0], (char *const *)words);
+		execvpe(words[0], (char *const *)words, call->environment);
 	_exit(STATUS_NOT_RUN);
 }
 
@@ -103,28 +108,24 @@ static int await(const struct call *call, pid_t pid, int output)
 	return rc;
 }
 
-/* Gives rclone's last error as one line, without its time. */
-static const char *read_complaint(int fd, char text[COMPLAINT_SIZE])
+/* The callers' sentences add up to 150 bytes, so the file's path gives way to the cause. */
+static int quote(const struct call *call, int status, int errors, struct clog_error *err)
 {
-	const off_t end = lseek(fd, 0, SEEK_END);
-	const ssize_t size = pread(fd, text, COMPLAINT_SIZE - 1, MAX(end - (off_t)(COMPLAINT_SIZE - 1), 0));
-	char *last = text, *tail = text + MAX(size, 0);
-	while (tail > text && tail[-1] == '\n')
-		tail--;
-	*tail = '\0';
-	for (char *line = text; line != NULL; line = strchr(line, '\n')) {
-		int stamp = 0;
-		if (*line == '\n')
-			*line++ = ' ';
-		(void)sscanf(line, "%*4[0-9]/%*2[0-9]/%*2[0-9] %*8[0-9:] %n", &stamp);
-		last = stamp > 0 ? line + stamp : last;
-	}
-	return tail - last > QUOTED_SIZE ? memcpy(tail - QUOTED_SIZE, "...", 3) : last;
+	constexpr size_t path_and_cause_size = 310;
+	char text[COMPLAINT_SIZE], path[PLACE_NAME_SIZE + PLACE_PATH_SIZE];
+	const off_t begin = MAX(lseek(errors, 0, SEEK_END) - (off_t)(sizeof text - 1), 0);
+	const ssize_t size = pread(errors, text, sizeof text - 1, begin);
+	text[MAX(size, 0)] = '\0';
+	const char *const cause = rclone_error_find(text);
+	(void)snprintf(path, sizeof path, "%s%s", call->place->name, call->path);
+	return clog_error_set(err, status == STATUS_NO_FOLDER || status == STATUS_NO_FILE ? -ENOENT : -EREMOTEIO,
+	                      "cannot %s %s: rclone exited with status %d: %s", call->what,
+	                      rclone_error_shorten(path, path_and_cause_size - strlen(cause)), status, cause);
 }
 
 static int explain(const struct call *call, int rc, int errors, struct clog_error *err)
 {
-	char text[COMPLAINT_SIZE], timeout[SERVICE_DURATION_TEXT_SIZE];
+	char timeout[SERVICE_DURATION_TEXT_SIZE];
 	const char *const name = call->place->name;
 	if (rc == STATUS_NOT_RUN)
 		return clog_error_advised(err, -ENOEXEC, "cannot run rclone, which %s needs; install it, or check PATH",
@@ -137,9 +138,7 @@ static int explain(const struct call *call, int rc, int errors, struct clog_erro
 		                          service_duration_print(call->place->timeout_ns, timeout));
 	if (rc < 0)
 		return clog_error_set(err, rc, "cannot %s %s%s: %s", call->what, name, call->path, strerror(-rc));
-	return clog_error_set(err, rc == STATUS_NO_FOLDER || rc == STATUS_NO_FILE ? -ENOENT : -EREMOTEIO,
-	                      "cannot %s %s%s: rclone exited with status %d: %s", call->what, name, call->path, rc,
-	                      read_complaint(errors, text));
+	return quote(call, rc, errors, err);
 }
 
 static int run_once(const struct call *call, struct clog_error *err)
@@ -167,7 +166,7 @@ static int run_once(const struct call *call, struct clog_error *err)
 }
 
 /* Repeats a run that fails, since a busy store refuses some requests. */
-static int run(const struct call *call, struct clog_error *err)
+static int repeat(const struct call *call, struct clog_error *err)
 {
 	struct clog_error cause = {0};
 	int rc = run_once(call, &cause);
@@ -181,17 +180,59 @@ static int run(const struct call *call, struct clog_error *err)
 	return rc;
 }
 
+/* ---- The environment ---- */
+
+/* Only rclone can find and decrypt its configuration. An error counts as one of the call. */
+static int create_environment(const struct call *call, char ***environment, struct clog_error *err)
+{
+	const char *const config = getenv("RCLONE_CONFIG");
+	const bool has_config = config == nullptr || strcmp(config, "/dev/null") != 0;
+	struct buffer dump = {};
+	const struct call asking = {.place = call->place,
+	                            .what = call->what,
+	                            .path = call->path,
+	                            .words = {"config", "dump"},
+	                            .environment = rclone_settings_environment(environ, &dump),
+	                            .lacks_operand = true,
+	                            .output = &dump,
+	                            .output_max = LISTING_SIZE_MAX};
+	if (asking.environment == nullptr)
+		return clog_error_set(err, -ENOMEM, "out of memory");
+	const int rc = has_config ? repeat(&asking, err) : 0;
+	*environment = rc == 0 ? rclone_settings_environment(environ, &dump) : nullptr;
+	free(asking.environment);
+	buffer_finish(&dump);
+	if (rc != 0) /* which says nothing about the call's file */
+		return clog_error_name(err, rc == -ENOENT || rc == -EFBIG ? -EREMOTEIO : rc, REFUSAL_NONE);
+	return *environment != nullptr ? 0 : clog_error_set(err, -ENOMEM, "out of memory");
+}
+
+/* The first call of the process makes the environment for all. */
+static int run(struct call *call, struct clog_error *err)
+{
+	static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
+	static char **environment;
+	pthread_mutex_lock(&lock);
+	const int rc = environment != nullptr ? 0 : create_environment(call, &environment, err);
+	call->environment = environment;
+	pthread_mutex_unlock(&lock);
+	return rc != 0 ? rc : repeat(call, err);
+}
+
 /* ---- The calls ---- */
 
-static int put(const struct place *place, const char *path, const struct buffer *bytes, struct clog_error *err)
+/* Below the cutoff, rclone takes in the whole file, and sends it in one request with its MD5. A bucket with Object Lock
+ * refuses an upload without that. `option` may be nullptr. */
+static int upload(const struct place *place, const char *path, const struct buffer *bytes, const char *option,
+                  struct clog_error *err)
 {
-	char size[32];
+	char cutoff[64];
 	struct buffer output = {0};
-	(void)snprintf(size, sizeof size, "--size=%zu", bytes->size); /* so that the upload is one request */
+	(void)snprintf(cutoff, sizeof cutoff, "--streaming-upload-cutoff=%zuB", bytes->size + 1);
 	const int rc = run(&(struct call){.place = place,
 	                                  .what = "write",
 	                                  .path = path,
-	                                  .words = {"rcat", size},
+	                                  .words = {"rcat", cutoff, "--buffer-size=0", "--size-only", option},
 	                                  .operand_size = (int)strlen(path),
 	                                  .input = *bytes,
 	                                  .output = &output,
@@ -199,6 +240,21 @@ static int put(const struct place *place, const char *path, const struct buffer 
 	                   err);
 	buffer_finish(&output);
 	return rc;
+}
+
+/* The caller reads the file back, so rclone need not compare hashes, which differ in a bucket that encrypts with KMS.
+ * --size-only stops that in newer versions. Older ones need --ignore-checksum, with which newer ones send no MD5. */
+static int put(const struct place *place, const char *path, const struct buffer *bytes, struct clog_error *err)
+{
+	static atomic_bool hashes_differ;
+	if (!hashes_differ) {
+		const int rc = upload(place, path, bytes, nullptr, err);
+		if (rc != -EREMOTEIO || strstr(err->text, "hash differ") == nullptr)
+			return rc;
+		*err = (struct clog_error){};
+		hashes_differ = true;
+	}
+	return upload(place, path, bytes, "--ignore-checksum", err);
 }
 
 /* With the file as its operand, rclone would list the whole folder. */

@@ -2,13 +2,17 @@
 explicit, so rclone looks for no cloud's credentials."""
 
 import asyncio
+import base64
 import collections
+import hashlib
+import http.server
 import json
 import os
 import re
 import socket
 import subprocess
 import threading
+import urllib.parse
 
 from wait import until
 
@@ -85,6 +89,76 @@ class S3(Store):
                 {"accessKey": "made-up", "secretKey": "made-up-too"}]}]}, file)
         return [WEED, "server", "-ip=127.0.0.1", "-dir=data", "-s3", f"-s3.port={PORT}", "-s3.config=s3.json",
                 "-master.telemetry=false", "-master.peers=none", "-master.volumeSizeLimitMB=2048", "-volume.max=64"]
+
+
+class AmazonRequest(http.server.BaseHTTPRequestHandler):
+    """Answers for an Amazon, with ids as long as the real ones."""
+
+    protocol_version = "HTTP/1.1"
+
+    def log_message(self, *_):
+        pass
+
+    def answer(self, status, body=b"", **headers):
+        self.send_response(status)
+        headers |= {"Content-Length": len(body), "x-amz-request-id": "R" * 16, "x-amz-id-2": "h" * 76,
+                    "Last-Modified": "Fri, 01 Jan 2027 00:00:00 GMT"}
+        for name, value in headers.items():
+            self.send_header(name, value)
+        self.end_headers()
+        self.wfile.write(body if self.command != "HEAD" else b"")
+
+    def refuse(self, status, code, message):
+        self.answer(status, f"<Error><Code>{code}</Code><Message>{message}</Message></Error>".encode())
+
+    def tag(self, data):
+        return f'"{hashlib.md5(data + b"." * self.server.store.encrypts).hexdigest()}"'
+
+    def list(self, prefix):
+        objects = dict(self.server.store.objects)
+        names = {prefix + "".join(key[len(prefix):].partition("/")[:2]) for key in objects if key.startswith(prefix)}
+        rows = (f"<CommonPrefixes><Prefix>{name}</Prefix></CommonPrefixes>" if name.endswith("/") else
+                f"<Contents><Key>{name}</Key><Size>{len(objects[name])}</Size>"
+                "<LastModified>2027-01-01T00:00:00Z</LastModified></Contents>" for name in sorted(names))
+        self.answer(200, f"<ListBucketResult>{''.join(rows)}</ListBucketResult>".encode())
+
+    def serve(self):
+        store, url = self.server.store, urllib.parse.urlparse(self.path)
+        key = urllib.parse.unquote(url.path).partition("/bucket/")[2]
+        data = self.rfile.read(int(self.headers.get("Content-Length", 0)))
+        verb = self.command if key else "LIST"
+        store.requests[verb] += 1
+        if verb in store.refusals:
+            self.refuse(403, *store.refusals[verb])
+        elif verb == "LIST":
+            self.list(urllib.parse.parse_qs(url.query).get("prefix", [""])[0])
+        elif verb == "PUT" and self.headers["Content-MD5"] != base64.b64encode(hashlib.md5(data).digest()).decode():
+            self.refuse(400, "InvalidRequest", "a bucket with Object Lock needs a checksum with each upload")
+        elif verb == "PUT":
+            store.objects[key] = data
+            self.answer(200, ETag=self.tag(data))
+        elif key in store.objects:
+            self.answer(200, store.objects[key], ETag=self.tag(store.objects[key]))
+        else:
+            self.refuse(404, "NoSuchKey", "The specified key does not exist.")
+
+    do_GET = do_HEAD = do_PUT = do_DELETE = serve
+
+
+class Amazon(S3):
+    """A stand-in for a bucket with Object Lock. `refusals` maps PUT, GET, HEAD or LIST to a code and a message. If it
+    `encrypts`, an ETag is not the MD5 that it seems to be, as with SSE-KMS."""
+
+    def start(self):
+        self.objects, self.requests, self.encrypts = {}, collections.Counter(), False
+        self.refusals = {"DELETE": ("AccessDenied", "Access Denied")}
+        self.server = http.server.ThreadingHTTPServer(("127.0.0.1", PORT), AmazonRequest)
+        self.server.store = self
+        threading.Thread(target=self.server.serve_forever, args=(0.05,), daemon=True).start()
+
+    def kill(self):
+        self.server.shutdown()
+        self.server.server_close()
 
 
 class Counter:
