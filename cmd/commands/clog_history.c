@@ -31,11 +31,6 @@ static enum choice choice_by(const struct words *words, const char *log)
 	return choice;
 }
 
-static int compare_names(const void *a, const void *b)
-{
-	return strcmp(a, b);
-}
-
 /* ---- Saving ---- */
 
 struct run {
@@ -118,12 +113,7 @@ static int choose_logs(struct run *run)
 		return CLOG_FAILED;
 	check_items(run);
 	for (uint32_t slot = 0; service_log_next(service, &slot, &log);) {
-		const struct save save = {.log = log.id,
-		                          .now = words->now,
-		                          .is_in_place = words->saved.size > 0 &&
-		                                         bsearch(log.name, words->saved.data,
-		                                                 words->saved.size / SERVICE_LOG_NAME_SIZE,
-		                                                 SERVICE_LOG_NAME_SIZE, compare_names) != NULL};
+		const struct save save = {.log = log.id, .now = words->now};
 		/* The default log is listed even if it is withheld. */
 		const enum choice least = service_withholds_log(service, log.id) ? CHOICE_NAME : CHOICE_PATTERN;
 		if (choice_by(words, log.name) >= least && buffer_add(&run->saves, &save, sizeof save) != 0)
@@ -240,11 +230,11 @@ static int check(struct words *words, struct clog_error *err)
 {
 	struct inventory inventory = {.reads = words->all};
 	struct life life;
-	const int rc = life_init_folder(&life, &words->place, err);
-	const int status = rc == 0           ? inventory_take(&inventory, &life, err)
-	                   : rc == LIFE_NONE ? check_logs(words, &inventory, err)
-	                                     : CLOG_FAILED;
-	if (rc == 0)
+	const enum life_result found = life_init_folder(&life, &words->place, err);
+	const int status = found == LIFE_FOUND  ? inventory_take(&inventory, &life, err)
+	                   : found == LIFE_NONE ? check_logs(words, &inventory, err)
+	                                        : CLOG_FAILED;
+	if (found == LIFE_FOUND)
 		life_finish(&life);
 	if (status != CLOG_OK)
 		return status;

@@ -66,11 +66,11 @@ static int take_files(struct taking *taking, struct life *life, struct transfers
 {
 	size_t position[2] = {0};
 	struct life_file file;
-	int rc, status = CLOG_OK;
-	while (status == CLOG_OK && (rc = life_next(life, position, &file, taking->err)) == 0) {
+	enum life_result found;
+	int status = CLOG_OK;
+	while (status == CLOG_OK && (found = life_next(life, position, &file, taking->err)) == LIFE_FOUND) {
 		if (!taking->inventory->reads) {
-			status = take_file(taking, &file,
-			                   file.size < HISTORY_FILE_SIZE_MIN || file.size > HISTORY_FILE_SIZE_MAX);
+			status = take_file(taking, &file, !history_file_size_is_valid(file.size));
 			continue;
 		}
 		while (status == CLOG_OK && !transfers_have_room(transfers, file.size))
@@ -78,9 +78,9 @@ static int take_files(struct taking *taking, struct life *life, struct transfers
 		if (status == CLOG_OK)
 			transfers_begin(transfers, &(struct transfer){TRANSFER_CHECK, life, file});
 	}
-	while (status == CLOG_OK && rc == LIFE_NONE && transfers->count > 0)
+	while (status == CLOG_OK && found == LIFE_NONE && transfers->count > 0)
 		status = take_oldest(taking, transfers);
-	return rc < 0 ? CLOG_FAILED : status;
+	return found == LIFE_FAILED ? CLOG_FAILED : status;
 }
 
 int inventory_take(struct inventory *inventory, struct life *life, struct clog_error *err)

@@ -244,7 +244,7 @@ void life_init(struct life *life, const struct place *place, const char *log, st
 }
 
 /* A place may well have a name such as 2026-12, so only its subfolders prove that it is a life's. */
-int life_init_folder(struct life *life, const struct place *place, struct clog_error *err)
+enum life_result life_init_folder(struct life *life, const struct place *place, struct clog_error *err)
 {
 	char path[PATH_MAX];
 	struct life_id id;
@@ -261,9 +261,9 @@ int life_init_folder(struct life *life, const struct place *place, struct clog_e
 	life->path[0] = '\0';
 	const int rc = know_folders(life, err);
 	if (rc == 0 && folder_count(life) > 0)
-		return 0;
+		return LIFE_FOUND;
 	life_finish(life);
-	return rc != 0 ? rc : LIFE_NONE;
+	return rc != 0 ? LIFE_FAILED : LIFE_NONE;
 }
 
 void life_forget(struct life *life)
@@ -292,13 +292,14 @@ static size_t files_up_to(const struct life *life, uint64_t offset)
 	return SEARCH_FIRST(i, 0, file_count(life), file_at(life, i)->start.offset > offset);
 }
 
-static int give(const struct life *life, size_t index, struct life_file *file)
+static enum life_result give(const struct life *life, size_t index, struct life_file *file)
 {
 	*file = *file_at(life, index);
-	return 0;
+	return LIFE_FOUND;
 }
 
-int life_find(struct life *life, uint64_t offset, size_t skip, struct life_file *file, struct clog_error *err)
+enum life_result life_find(struct life *life, uint64_t offset, size_t skip, struct life_file *file,
+                           struct clog_error *err)
 {
 	int rc = know_folders(life, err);
 	const size_t below = rc == 0 ? folders_up_to(life, offset) : 0;
@@ -311,10 +312,10 @@ int life_find(struct life *life, uint64_t offset, size_t skip, struct life_file 
 		if (above < file_count(life))
 			return give(life, above, file);
 	}
-	return rc != 0 ? rc : LIFE_NONE;
+	return rc != 0 ? LIFE_FAILED : LIFE_NONE;
 }
 
-int life_before(struct life *life, uint64_t time_ns, struct life_file *file, struct clog_error *err)
+enum life_result life_before(struct life *life, uint64_t time_ns, struct life_file *file, struct clog_error *err)
 {
 	char time[LIFE_TIME_SIZE];
 	life_time(time_ns, time);
@@ -327,10 +328,10 @@ int life_before(struct life *life, uint64_t time_ns, struct life_file *file, str
 			if (strcmp(file_at(life, i)->start.time, time) < 0)
 				return give(life, i, file);
 	}
-	return rc != 0 ? rc : LIFE_NONE;
+	return rc != 0 ? LIFE_FAILED : LIFE_NONE;
 }
 
-int life_next(struct life *life, size_t position[static 2], struct life_file *file, struct clog_error *err)
+enum life_result life_next(struct life *life, size_t position[static 2], struct life_file *file, struct clog_error *err)
 {
 	int rc = know_folders(life, err);
 	for (; rc == 0 && position[0] < folder_count(life); position[0]++, position[1] = 0) {
@@ -338,7 +339,7 @@ int life_next(struct life *life, size_t position[static 2], struct life_file *fi
 		if (position[1] < file_count(life))
 			return give(life, position[1]++, file);
 	}
-	return rc != 0 ? rc : LIFE_NONE;
+	return rc != 0 ? LIFE_FAILED : LIFE_NONE;
 }
 
 /* ---- Adding a file ---- */

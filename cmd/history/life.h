@@ -2,17 +2,23 @@
  * and so begins a new life in a folder of its own.
  *
  * The names are the index: one listing of the subfolders and one of a subfolder's files find any offset or time. Other
- * names are ignored. Files may overlap. Calls block, and return 0 or an errno of history.h with a sentence. */
+ * names are ignored. Files may overlap. Calls block. An int is 0, or an errno of history.h with a sentence. */
 #ifndef CLOG_CMD_HISTORY_LIFE_H
 #define CLOG_CMD_HISTORY_LIFE_H
 
 #include "cmd/history/history_file.h"
 #include "cmd/history/place.h"
 
-#define LIFE_NONE 1                 /* returned if there is no such file */
 #define LIFE_FOLDER_FILES_MAX 1000U /* after which a new subfolder begins: a page of S3's listing */
 #define LIFE_TIME_SIZE sizeof "2026-03-01T120000Z"
 #define LIFE_NAME_SIZE 32U /* bytes of CLUSTERID-LOGID, the NUL included */
+
+/* The outcome of a search. */
+enum life_result {
+	LIFE_FOUND,
+	LIFE_NONE,
+	LIFE_FAILED, /* the error has the errno and the sentence */
+};
 
 /* The name of a subfolder, and the beginning of a file's. Times in this form compare as strings. */
 struct life_start {
@@ -58,8 +64,9 @@ const char *life_name(struct life_id id, char text[static LIFE_NAME_SIZE]);
 
 /* Prepares for a life of a log with a valid name. It need not have a folder yet. Does no I/O. */
 void life_init(struct life *life, const struct place *place, const char *log, struct life_id id);
-/* The same for a place that is itself a life's folder. LIFE_NONE if it is not. Call life_finish only after 0. */
-int life_init_folder(struct life *life, const struct place *place, struct clog_error *err);
+/* The same for a place that is itself a life's folder. LIFE_NONE if it is not. Call life_finish only after
+ * LIFE_FOUND. */
+enum life_result life_init_folder(struct life *life, const struct place *place, struct clog_error *err);
 /* Forgets the listings, so that later calls see new files. */
 void life_forget(struct life *life);
 void life_finish(struct life *life);
@@ -67,12 +74,14 @@ void life_finish(struct life *life);
 /* ---- Files ---- */
 
 /* Gives a file that has the offset, or else the next one above it. With `skip`, it passes over so many files that have
- * the offset. May return LIFE_NONE, as the next two may. */
-int life_find(struct life *life, uint64_t offset, size_t skip, struct life_file *file, struct clog_error *err);
+ * the offset. */
+enum life_result life_find(struct life *life, uint64_t offset, size_t skip, struct life_file *file,
+                           struct clog_error *err);
 /* Gives the last file whose name has an earlier second than time_ns. With UINT64_MAX, that is the last of all. */
-int life_before(struct life *life, uint64_t time_ns, struct life_file *file, struct clog_error *err);
+enum life_result life_before(struct life *life, uint64_t time_ns, struct life_file *file, struct clog_error *err);
 /* Gives the file at *position, which is all zeros at first, and advances that. This lists all files by offset. */
-int life_next(struct life *life, size_t position[static 2], struct life_file *file, struct clog_error *err);
+enum life_result life_next(struct life *life, size_t position[static 2], struct life_file *file,
+                           struct clog_error *err);
 /* Names a new file with these records. From now on the calls above know it, though it is not stored yet. */
 int life_add(struct life *life, const struct history_head *head, struct life_file *file, struct clog_error *err);
 

@@ -34,7 +34,7 @@ static void fetch_ahead(struct playback *playback, uint64_t end)
 	if (playback->ahead.count == 0)
 		playback->ahead_end = playback->file.end;
 	while (playback->ahead.count < TRANSFERS_MAX / playback->sharers && playback->ahead_end < end &&
-	       life_find(&playback->life, playback->ahead_end, 0, &next.file, &(struct clog_error){0}) == 0 &&
+	       life_find(&playback->life, playback->ahead_end, 0, &next.file, &(struct clog_error){0}) == LIFE_FOUND &&
 	       next.file.start.offset <= playback->ahead_end && !is_late(playback, &next.file) &&
 	       transfers_have_room(&playback->ahead, next.file.size)) {
 		transfers_begin(&playback->ahead, &next);
@@ -42,7 +42,12 @@ static void fetch_ahead(struct playback *playback, uint64_t end)
 	}
 }
 
-static int open_file(struct playback *playback, struct transfer *fetched)
+static enum playback_result result_of(int rc)
+{
+	return rc == 0 ? PLAYBACK_FOUND : history_is_damage(rc) ? PLAYBACK_DAMAGED : PLAYBACK_FAILED;
+}
+
+static enum playback_result open_file(struct playback *playback, struct transfer *fetched)
 {
 	playback->file = fetched->file;
 	int rc = fetched->status;
@@ -53,54 +58,63 @@ static int open_file(struct playback *playback, struct transfer *fetched)
 	if (rc != 0)
 		playback->error = fetched->error;
 	buffer_finish(&fetched->bytes);
-	return rc;
+	return result_of(rc);
 }
 
 /* Opens a file with the offset. Where files overlap, one that is intact will do. */
-static int open_any(struct playback *playback, uint64_t offset)
+static enum playback_result open_any(struct playback *playback, uint64_t offset)
 {
 	struct transfer fetched;
+	enum playback_result result = PLAYBACK_DAMAGED;
 	const struct life_file *const ahead = transfers_oldest(&playback->ahead);
 	if (ahead != NULL && ahead->start.offset <= offset && offset < ahead->end) {
 		transfers_end(&playback->ahead, &fetched);
-		const int rc = open_file(playback, &fetched);
-		if (!history_is_damage(rc))
-			return rc;
+		result = open_file(playback, &fetched);
 	}
-	transfers_drop(&playback->ahead);
-	int rc = 0;
-	for (size_t skip = 0; skip == 0 || history_is_damage(rc); skip++) {
+	for (size_t skip = 0; result == PLAYBACK_DAMAGED; skip++) {
+		transfers_drop(&playback->ahead);
 		fetched = (struct transfer){.kind = TRANSFER_FETCH, .life = &playback->life};
-		const int found = life_find(&playback->life, offset, skip, &fetched.file, &playback->error);
-		if (found < 0 || (skip == 0 && found == LIFE_NONE))
-			return found;
+		const enum life_result found = life_find(&playback->life, offset, skip, &fetched.file,
+		                                         &playback->error);
+		if (found == LIFE_FAILED)
+			return PLAYBACK_FAILED;
 		if (skip > 0 && (found == LIFE_NONE || fetched.file.start.offset > offset))
-			return rc;
+			break;
+		if (found == LIFE_NONE)
+			return PLAYBACK_END;
 		playback->file = fetched.file;
 		if (fetched.file.start.offset > offset)
-			return -ENODATA;
+			return PLAYBACK_GAP;
 		if (is_late(playback, &fetched.file))
 			return PLAYBACK_LATE;
 		transfer_run(&fetched);
-		rc = open_file(playback, &fetched);
+		result = open_file(playback, &fetched);
 	}
-	return rc;
+	return result;
 }
 
-static int enter_file(struct playback *playback, uint64_t offset, uint64_t end)
+static enum playback_result enter_file(struct playback *playback, uint64_t offset, uint64_t end)
 {
+	char path[PLACE_PATH_SIZE];
 	struct history_records *const records = &playback->records;
 	pieces_finish(&playback->pieces);
-	int rc = open_any(playback, offset);
-	if (rc != 0)
-		return rc;
+	const enum playback_result result = open_any(playback, offset);
+	if (result != PLAYBACK_FOUND)
+		return result;
+	if (playback->last.end <= offset && !lineage_continues(playback->last, records)) {
+		clog_error_set(&playback->error, -ENOTUNIQ, "%s%s does not continue the records before it",
+		               playback->life.place->name, life_path(&playback->life, &playback->file, path));
+		return PLAYBACK_DIVERGED;
+	}
+	playback->last = lineage_of(records);
 	fetch_ahead(playback, end);
 	if (!exceeds_share(playback))
-		return 0;
+		return PLAYBACK_FOUND;
 	while (records->record.offset < offset)
 		history_records_next(records);
-	rc = pieces_write(&playback->pieces, records, MIN(share(playback) / 2, PIECE_SIZE_MAX), &playback->error);
-	return rc == 0 ? pieces_read(&playback->pieces, false, records, &playback->error) : rc;
+	const int rc = pieces_write(&playback->pieces, records, MIN(share(playback) / 2, PIECE_SIZE_MAX),
+	                            &playback->error);
+	return result_of(rc == 0 ? pieces_read(&playback->pieces, false, records, &playback->error) : rc);
 }
 
 /* ---- Records ---- */
@@ -120,51 +134,55 @@ static void drop(struct playback *playback)
 	playback->is_dropped = true;
 }
 
-int playback_peek(struct playback *playback, uint64_t offset, uint64_t end)
+enum playback_result playback_peek(struct playback *playback, uint64_t offset, uint64_t end)
 {
 	struct history_records *const records = &playback->records;
 	const bool has_offset = playback_has(playback, offset);
 	playback->is_dropped = playback->is_dropped && has_offset && records->record.offset == offset;
-	int rc = has_offset ? 0 : enter_file(playback, offset, end);
-	while (rc == 0 && records->record.offset < offset)
+	enum playback_result result = has_offset ? PLAYBACK_FOUND : enter_file(playback, offset, end);
+	while (result == PLAYBACK_FOUND && records->record.offset < offset)
 		if (!history_records_next(records))
-			rc = pieces_read(&playback->pieces, false, records, &playback->error);
-	playback->has_file = rc == 0;
-	if (rc == 0 && playback->pieces.file != NULL && records->head.count == 1 && exceeds_share(playback))
+			result = result_of(pieces_read(&playback->pieces, false, records, &playback->error));
+	playback->has_file = result == PLAYBACK_FOUND;
+	if (!playback->has_file)
+		return result;
+	if (playback->pieces.file != NULL && records->head.count == 1 && exceeds_share(playback))
 		drop(playback);
-	return rc == 0 && records->record.time_ns > playback->until_ns ? PLAYBACK_LATE : rc;
+	return records->record.time_ns > playback->until_ns ? PLAYBACK_LATE : PLAYBACK_FOUND;
 }
 
-int playback_load(struct playback *playback)
+enum playback_result playback_load(struct playback *playback)
 {
 	const int rc = playback->is_dropped ? pieces_read(&playback->pieces, true, &playback->records, &playback->error)
 	                                    : 0;
 	playback->is_dropped = false;
 	playback->has_file = rc == 0;
-	return rc;
+	return result_of(rc);
 }
 
-int playback_seek(struct playback *playback, uint64_t time_ns, uint64_t end, uint64_t *offset, bool *is_first)
+enum playback_result playback_seek(struct playback *playback, uint64_t time_ns, uint64_t end, uint64_t *offset,
+                                   bool *is_first)
 {
 	char time[LIFE_TIME_SIZE];
 	struct life_file file;
 	life_forget(&playback->life);
-	int rc = life_before(&playback->life, time_ns, &file, &playback->error);
-	*is_first = rc == LIFE_NONE;
-	if (rc == LIFE_NONE)
-		rc = life_find(&playback->life, 0, 0, &file, &playback->error);
+	enum life_result found = life_before(&playback->life, time_ns, &file, &playback->error);
+	*is_first = found == LIFE_NONE;
+	if (found == LIFE_NONE)
+		found = life_find(&playback->life, 0, 0, &file, &playback->error);
 	*offset = end;
-	if (rc != 0)
-		return rc;
+	if (found != LIFE_FOUND)
+		return found == LIFE_NONE ? PLAYBACK_END : PLAYBACK_FAILED;
 	/* A file has only records of one day. */
 	*offset = MIN(end,
 	              strncmp(file.start.time, life_time(time_ns, time), DAY_SIZE) < 0 ? file.end : file.start.offset);
-	while (*offset < end && (rc = playback_peek(playback, *offset, end)) == 0 &&
+	enum playback_result result = PLAYBACK_FOUND;
+	while (*offset < end && (result = playback_peek(playback, *offset, end)) == PLAYBACK_FOUND &&
 	       playback->records.record.time_ns < time_ns) {
 		++*offset;
 		*is_first = false;
 	}
-	return rc;
+	return result;
 }
 
 void playback_rest(struct playback *playback)

@@ -8,10 +8,15 @@
 
 #define PLAYBACK_MEMORY_SIZE (36U << 20) /* bytes of records that all playbacks of a merge keep in memory */
 
-/* Results of the calls besides 0 and the errors of history.h. -ENODATA is a gap before `file`. */
-enum {
-	PLAYBACK_END = LIFE_NONE, /* no file has the offset, or a higher one */
-	PLAYBACK_LATE,            /* the record is from after until_ns */
+enum playback_result {
+	PLAYBACK_FOUND,
+	PLAYBACK_END,  /* no file has the offset, or a higher one */
+	PLAYBACK_LATE, /* the record is from after until_ns */
+	PLAYBACK_GAP,  /* no file has the offset, and `file` is the next one */
+	/* After these, `error` has an errno and a sentence. */
+	PLAYBACK_DAMAGED,  /* no file with the offset is intact */
+	PLAYBACK_DIVERGED, /* the file does not continue `last` */
+	PLAYBACK_FAILED,
 };
 
 /* Zero it, and set the first fields. It must not move. */
@@ -19,6 +24,9 @@ struct playback {
 	struct life life;
 	uint64_t until_ns;
 	size_t sharers; /* the number of playbacks that share the memory and the transfers; at least 1 */
+	/* The record that the next file must continue: at first none, and then the last one of each file that is opened.
+	 * A caller that has got records elsewhere meanwhile sets it. */
+	struct lineage_mark last;
 	/* For the caller to read. */
 	struct history_records records; /* its current record is the result */
 	struct life_file file;          /* with that record, or the one that an error is about */
@@ -34,12 +42,13 @@ struct playback {
 /* Whether playback_peek gives this offset without a request to the place. */
 bool playback_has(const struct playback *playback, uint64_t offset);
 /* Sets the offset, entry and time of the current record. It fetches nothing ahead from `end` on. */
-int playback_peek(struct playback *playback, uint64_t offset, uint64_t end);
-/* After that has returned 0: sets the rest of the record, which is valid until the next call. */
-int playback_load(struct playback *playback);
+[[nodiscard]] enum playback_result playback_peek(struct playback *playback, uint64_t offset, uint64_t end);
+/* After PLAYBACK_FOUND: sets the rest of the record, which is valid until the next call. */
+[[nodiscard]] enum playback_result playback_load(struct playback *playback);
 /* Lists the place again, and sets *offset to the first record appended at or after time_ns, but at most to `end`. After
  * an error, *offset is where the search stopped. *is_first is true if the history has no earlier record. */
-int playback_seek(struct playback *playback, uint64_t time_ns, uint64_t end, uint64_t *offset, bool *is_first);
+[[nodiscard]] enum playback_result playback_seek(struct playback *playback, uint64_t time_ns, uint64_t end,
+                                                 uint64_t *offset, bool *is_first);
 /* Frees all memory, and forgets the listings. The playback can still be used. Call place_cancel first, unless it is
  * right to wait for the files in flight. */
 void playback_rest(struct playback *playback);

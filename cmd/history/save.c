@@ -19,13 +19,19 @@
 #include <unistd.h>
 
 #define ASK_MS 1000U /* while it waits for the reader, a run asks this often whether the cluster is still there */
-#define AGAIN 100    /* a status besides those of clog.h: the reader was moved or held by another run, so start over */
 #define DIVERGED                                                                                                       \
 	"the cluster has lost records and reuses their offsets, as after a start from a copied data folder; move "     \
 	"this life's folder out of the place"
 
 /* Runs a call that blocks. The keeper's thread renews the hold meanwhile. */
-#define BLOCKING(s, call) (keeper_leave((s)->keeper, 0), resume(s, call))
+#define BLOCKING(s, call) (keeper_leave((s)->keeper, 0), (typeof(call))resume(s, call))
+
+/* The outcome of a step, by severity. */
+enum outcome {
+	OUTCOME_DONE,
+	OUTCOME_AGAIN,  /* the reader was moved or held by another run, so start over */
+	OUTCOME_FAILED, /* `err` has the sentence */
+};
 
 struct saving {
 	struct save *save;
@@ -47,6 +53,11 @@ static int resume(struct saving *s, int rc)
 {
 	keeper_enter(s->keeper);
 	return rc;
+}
+
+static enum outcome outcome_of(int status)
+{
+	return status == CLOG_OK ? OUTCOME_DONE : OUTCOME_FAILED;
 }
 
 /* ---- The reader ---- */
@@ -85,6 +96,7 @@ int save_prepare(struct save *save, struct remote *remote, struct clog_error *er
 	     remote_reader(remote, SERVICE_HISTORY_READER, &reader, err) != CLOG_OK))
 		return CLOG_FAILED;
 	save->reader = reader.id;
+	save->skipped = reader.skipped;
 	if (!reader.keep &&
 	    change_reader(remote, (struct service_command){SERVICE_KEEP_READER, .reader = reader.id, .on = true},
 	                  err) != CLOG_OK)
@@ -106,37 +118,39 @@ static void on_hold(struct service_hold *hold, void *arg)
 }
 
 /* Asks the leader where the log ends, which also shows that the cluster is still there. */
-static int ask_end(struct saving *s, uint64_t *end)
+static enum outcome ask_end(struct saving *s, uint64_t *end)
 {
 	struct service_command command = {.kind = SERVICE_END, .log = s->remote->log};
 	const int rc = remote_command(s->remote, &command);
 	*end = command.next_offset;
-	return rc == 0 ? CLOG_OK : remote_fail(s->remote, rc, "cannot find the log's end", s->err);
+	return rc == 0 ? OUTCOME_DONE : outcome_of(remote_fail(s->remote, rc, "cannot find the log's end", s->err));
 }
 
 /* Waits until this run holds the reader, and that has reached the offset. */
-static int await_reader(struct saving *s, uint64_t offset)
+static enum outcome await_reader(struct saving *s, uint64_t offset)
 {
 	const struct service_hold *const hold = &s->hold;
 	uint64_t asked_ms = uv_now(&s->remote->loop), end;
 	for (unsigned asks = 0; hold->status == 0; uv_run(&s->remote->loop, UV_RUN_ONCE)) {
 		if (s->grant != 0 && hold->grant != s->grant)
-			return AGAIN;
+			return OUTCOME_AGAIN;
 		if (hold->held && hold->paused)
-			return clog_fail(s->err, -EBUSY,
-			                 "its reader is paused; run 'clog reader resume %s/" SERVICE_HISTORY_READER "'",
-			                 s->life.log);
+			return outcome_of(clog_fail(
+				s->err, -EBUSY,
+				"its reader is paused; run 'clog reader resume %s/" SERVICE_HISTORY_READER "'",
+				s->life.log));
 		if (offset > 0 ? hold->offset >= offset : hold->held)
-			return CLOG_OK;
+			return OUTCOME_DONE;
 		if (uv_now(&s->remote->loop) < asked_ms + ASK_MS)
 			continue;
-		if (ask_end(s, &end) != CLOG_OK)
-			return CLOG_FAILED;
+		if (ask_end(s, &end) != OUTCOME_DONE)
+			return OUTCOME_FAILED;
 		if (asks++ == 1 && s->grant == 0 && output_errors_are_for_people())
 			clog_warn("waiting for another process that saves '%s'", s->life.log);
 		asked_ms = uv_now(&s->remote->loop);
 	}
-	return remote_fail(s->remote, hold->status, "cannot hold the reader '" SERVICE_HISTORY_READER "'", s->err);
+	return outcome_of(
+		remote_fail(s->remote, hold->status, "cannot hold the reader '" SERVICE_HISTORY_READER "'", s->err));
 }
 
 /* All records below the offset are proven to be in the place, or lost. */
@@ -149,7 +163,7 @@ static void release_to(struct saving *s, uint64_t offset)
 
 /* ---- Storing ---- */
 
-static int end_oldest(struct saving *s)
+static enum outcome end_oldest(struct saving *s)
 {
 	struct transfer done;
 	if (BLOCKING(s, transfers_end(&s->transfers, &done)) != 0) {
@@ -158,46 +172,47 @@ static int end_oldest(struct saving *s)
 		if (done.status == -ENOTUNIQ)
 			clog_error_advise(s->err, done.status, DIVERGED);
 		transfers_drop(&s->transfers); /* their records lie above a file that is not proven */
-		return CLOG_FAILED;
+		return OUTCOME_FAILED;
 	}
 	s->save->count += done.kind == TRANSFER_STORE || done.file.end > s->passed ? done.head.count : 0;
 	release_to(s, done.file.end);
-	return CLOG_OK;
+	return OUTCOME_DONE;
 }
 
-static int end_all(struct saving *s)
+static enum outcome end_all(struct saving *s)
 {
-	int status = CLOG_OK;
-	while (status == CLOG_OK && s->transfers.count > 0)
-		status = end_oldest(s);
-	return status;
+	enum outcome outcome = OUTCOME_DONE;
+	while (outcome == OUTCOME_DONE && s->transfers.count > 0)
+		outcome = end_oldest(s);
+	return outcome;
 }
 
 /* Begins to store the file that was cut. `existing` is NULL, or has the same name. */
-static int store(struct saving *s, const struct life_file *existing, bool is_alone)
+static enum outcome store(struct saving *s, const struct life_file *existing, bool is_alone)
 {
 	struct transfer transfer = {.kind = existing != NULL ? TRANSFER_REPLACE : TRANSFER_STORE, .life = &s->life};
 	if (history_writer_end(&s->cut.writer, &transfer.bytes) != 0)
-		return clog_fail(s->err, -ENOMEM, "out of memory");
+		return outcome_of(clog_fail(s->err, -ENOMEM, "out of memory"));
 	transfer.head = s->cut.writer.head;
-	int status = is_alone || transfer.head.offset < s->passed ? end_all(s) : CLOG_OK;
-	while (status == CLOG_OK && !transfers_have_room(&s->transfers, transfer.bytes.size))
-		status = end_oldest(s);
+	enum outcome outcome = is_alone || transfer.head.offset < s->passed ? end_all(s) : OUTCOME_DONE;
+	while (outcome == OUTCOME_DONE && !transfers_have_room(&s->transfers, transfer.bytes.size))
+		outcome = end_oldest(s);
 	if (existing != NULL)
 		transfer.file = *existing;
-	else if (status == CLOG_OK && BLOCKING(s, life_add(&s->life, &transfer.head, &transfer.file, s->err)) != 0)
-		status = CLOG_FAILED;
-	if (status == CLOG_OK)
-		status = await_reader(s, 0);
-	if (status != CLOG_OK) {
+	else if (outcome == OUTCOME_DONE &&
+	         BLOCKING(s, life_add(&s->life, &transfer.head, &transfer.file, s->err)) != 0)
+		outcome = OUTCOME_FAILED;
+	if (outcome == OUTCOME_DONE)
+		outcome = await_reader(s, 0);
+	if (outcome != OUTCOME_DONE) {
 		buffer_finish(&transfer.bytes);
-		return status;
+		return outcome;
 	}
 	transfer.file.size = transfer.bytes.size;
 	transfers_begin(&s->transfers, &transfer);
 	progress_add(transfer.head.count, transfer.head.stream_size);
 	s->offset = transfer.file.end;
-	return CLOG_OK;
+	return OUTCOME_DONE;
 }
 
 /* ---- The next file ---- */
@@ -218,30 +233,30 @@ static bool is_due(const struct saving *s)
 }
 
 /* Reports the trimmed records from s->offset on, as far as they lie below `end`, and moves past them. */
-static int pass_gap(struct saving *s, uint64_t end)
+static enum outcome pass_gap(struct saving *s, uint64_t end)
 {
 	uint64_t first;
-	if (end_all(s) != CLOG_OK || remote_seek(s->remote, 0, &first, s->err) != CLOG_OK)
-		return CLOG_FAILED;
+	if (end_all(s) != OUTCOME_DONE || remote_seek(s->remote, 0, &first, s->err) != CLOG_OK)
+		return OUTCOME_FAILED;
 	if (first <= s->offset)
-		return CLOG_OK; /* this server has not heard of the trim yet */
+		return OUTCOME_DONE; /* this server has not heard of the trim yet */
 	clog_warn("the history of '%s' lacks records %" PRIu64 " to %" PRIu64 ", which the cluster has already trimmed",
 	          s->life.log, s->offset, MIN(first, end) - 1);
 	s->offset = MIN(first, end);
 	s->is_urgent = s->save->has_gap = true; /* without a file above the gap, the next run would report it again */
 	release_to(s, s->offset);
-	return CLOG_OK;
+	return OUTCOME_DONE;
 }
 
-static int fail_to_read(struct saving *s, int rc)
+static enum outcome fail_to_read(struct saving *s, int rc)
 {
 	char what[64];
 	(void)snprintf(what, sizeof what, "cannot read record %" PRIu64, s->offset);
-	return remote_fail(s->remote, rc, what, s->err);
+	return outcome_of(remote_fail(s->remote, rc, what, s->err));
 }
 
 /* Saves a file of records that the place lacks. `end` is where another file begins, or the log's end. */
-static int save_new(struct saving *s, uint64_t end, bool is_last)
+static enum outcome save_new(struct saving *s, uint64_t end, bool is_last)
 {
 	const int rc = cut(s, s->offset, end);
 	if (s->cut.writer.head.count == 0 && rc == -ESTALE)
@@ -252,11 +267,30 @@ static int save_new(struct saving *s, uint64_t end, bool is_last)
 		return store(s, NULL, !s->cut.is_finished);
 	s->save->waiting = s->end - s->offset;
 	s->end = s->offset;
-	return CLOG_OK;
+	return OUTCOME_DONE;
 }
 
-/* Checks a file that has s->offset. If the cluster lacks some of its records, its own checksums have to do. */
-static int save_existing(struct saving *s, const struct life_file *file)
+/* Lets an intact file count, unless it has diverged from what the cluster has. */
+static enum outcome accept_file(struct saving *s, const struct transfer *proof)
+{
+	char path[PLACE_PATH_SIZE];
+	int error = 0;
+	switch (lineage_check(s->remote, s->remote->log, proof->mark, &error)) {
+	case LINEAGE_FITS:
+		release_to(s, s->offset = proof->file.end);
+		return OUTCOME_DONE;
+	case LINEAGE_UNANSWERED:
+		return fail_to_read(s, error);
+	case LINEAGE_DIVERGED:
+		break;
+	}
+	clog_error_advised(s->err, -ENOTUNIQ, "%s%s has other records than the cluster; " DIVERGED, s->life.place->name,
+	                   life_path(&s->life, &proof->file, path));
+	return OUTCOME_FAILED;
+}
+
+/* Checks a file that has s->offset. If the cluster cannot give the same file, its own checksums have to do. */
+static enum outcome save_existing(struct saving *s, const struct life_file *file)
 {
 	const int rc = cut(s, file->start.offset, file->end);
 	if (rc == 0 && file->start.offset + s->cut.writer.head.count == file->end)
@@ -264,108 +298,109 @@ static int save_existing(struct saving *s, const struct life_file *file)
 	if (rc != 0 && rc != -ESTALE && rc != -EIO)
 		return fail_to_read(s, rc);
 	struct transfer proof = {.kind = TRANSFER_PROVE, .life = &s->life, .file = *file};
-	if (end_all(s) != CLOG_OK)
-		return CLOG_FAILED;
-	if (BLOCKING(s, transfer_run(&proof)) == 0) {
-		release_to(s, s->offset = file->end);
-		return CLOG_OK;
-	}
+	if (end_all(s) != OUTCOME_DONE)
+		return OUTCOME_FAILED;
+	if (BLOCKING(s, transfer_run(&proof)) == 0)
+		return accept_file(s, &proof);
 	if (!history_is_damage(proof.status))
-		return clog_fail(s->err, proof.status, "%s", proof.error.text);
+		return outcome_of(clog_fail(s->err, proof.status, "%s", proof.error.text));
 	clog_warn("%s", proof.error.text);
-	int status = CLOG_OK;
-	while (status == CLOG_OK && s->offset < file->end)
-		status = save_new(s, file->end, false);
-	return status;
+	enum outcome outcome = OUTCOME_DONE;
+	while (outcome == OUTCOME_DONE && s->offset < file->end)
+		outcome = save_new(s, file->end, false);
+	return outcome;
 }
 
 /* A file may end above the log's end as this run saw it, since a run that has lost the reader can still store one. */
-static int check_end(struct saving *s, const struct life_file *file)
+static enum outcome check_end(struct saving *s, const struct life_file *file)
 {
 	char path[PLACE_PATH_SIZE];
 	uint64_t end = s->end;
-	if (file->end > end && ask_end(s, &end) != CLOG_OK)
-		return CLOG_FAILED;
+	if (file->end > end && ask_end(s, &end) != OUTCOME_DONE)
+		return OUTCOME_FAILED;
 	if (file->end <= end)
-		return CLOG_OK;
+		return OUTCOME_DONE;
 	clog_error_advised(s->err, -ENOTUNIQ, "%s%s has records past the log's end; " DIVERGED, s->life.place->name,
 	                   life_path(&s->life, file, path));
-	return CLOG_FAILED;
+	return OUTCOME_FAILED;
 }
 
-static int save_next(struct saving *s)
+static enum outcome save_next(struct saving *s)
 {
 	struct life_file file;
-	const int rc = BLOCKING(s, life_find(&s->life, s->offset, 0, &file, s->err));
-	if (rc < 0)
-		return CLOG_FAILED;
-	if (rc == 0 && file.start.offset <= s->offset)
+	const enum life_result found = BLOCKING(s, life_find(&s->life, s->offset, 0, &file, s->err));
+	if (found == LIFE_FAILED)
+		return OUTCOME_FAILED;
+	if (found == LIFE_FOUND && file.start.offset <= s->offset)
 		return save_existing(s, &file);
-	return save_new(s, rc == 0 ? file.start.offset : s->end, rc == LIFE_NONE);
+	return save_new(s, found == LIFE_FOUND ? file.start.offset : s->end, found == LIFE_NONE);
 }
 
 /* ---- A pass ---- */
 
+/* Whether trims explain why the place ends below the reader, and no record has come since. The run that moved the
+ * reader past them has reported that gap. */
+static bool ends_at_trim(const struct saving *s, uint64_t end, uint64_t first)
+{
+	return end < s->passed && s->passed == first && first == s->end && s->passed - end <= s->save->skipped;
+}
+
 /* Sets s->offset to the first record that is not known to be in the place. `first` is the log's. */
-static int find_start(struct saving *s, uint64_t first)
+static enum outcome find_start(struct saving *s, uint64_t first)
 {
 	struct life_file last;
-	const int rc = BLOCKING(s, life_before(&s->life, UINT64_MAX, &last, s->err));
-	if (rc < 0 || (rc == 0 && check_end(s, &last) != CLOG_OK))
-		return CLOG_FAILED;
-	if (rc == LIFE_NONE)
+	const enum life_result found = BLOCKING(s, life_before(&s->life, UINT64_MAX, &last, s->err));
+	if (found == LIFE_FAILED || (found == LIFE_FOUND && check_end(s, &last) != OUTCOME_DONE))
+		return OUTCOME_FAILED;
+	const bool is_whole = found == LIFE_FOUND && history_file_size_is_valid(last.size);
+	const uint64_t end = found == LIFE_NONE ? first : is_whole ? last.end : last.start.offset;
+	if (is_whole && ends_at_trim(s, end, first)) {
+		s->offset = s->end = end;
+		return OUTCOME_DONE;
+	}
+	const bool is_behind = end < s->passed;
+	if (found == LIFE_NONE)
 		s->offset = s->save->is_new ? first : MIN(first, s->passed);
 	else
-		s->offset = last.end < s->passed ? last.start.offset : s->passed;
-	const bool is_behind = (rc == LIFE_NONE ? first : last.end) < s->passed;
+		s->offset = is_behind ? last.start.offset : s->passed;
 	s->is_urgent = s->is_urgent || is_behind; /* the reader does not hold those records back */
 	if (is_behind)
 		clog_warn("warning: %s%s lacks records that were saved before, so they are saved again if the "
 		          "cluster has them; this is normal after a restore or a change of place, but a log must "
 		          "not have two places",
 		          s->life.place->name, s->life.path);
-	return CLOG_OK;
+	return OUTCOME_DONE;
 }
 
-/* Whether the reader has no file to save. Such a run spares the store its listings. */
-static bool is_idle(struct saving *s, uint64_t first)
-{
-	if (!s->save->is_in_place || s->save->is_new || s->is_urgent || s->passed < first)
-		return false;
-	return s->passed >= s->end || (cut(s, s->passed, s->end) == 0 && !is_due(s));
-}
-
-static int run_pass(struct saving *s)
+static enum outcome run_pass(struct saving *s)
 {
 	uint64_t first;
 	s->grant = 0;
-	if (await_reader(s, 0) != CLOG_OK)
-		return CLOG_FAILED;
+	if (await_reader(s, 0) != OUTCOME_DONE)
+		return OUTCOME_FAILED;
 	s->grant = s->hold.grant;
 	s->passed = s->save->offset = s->hold.offset;
+	s->save->waiting = 0;
 	life_forget(&s->life);
-	if (ask_end(s, &s->end) != CLOG_OK || remote_seek(s->remote, 0, &first, s->err) != CLOG_OK)
-		return CLOG_FAILED;
-	const bool has_work = !is_idle(s, first);
-	s->save->waiting = has_work ? 0 : s->end - MIN(s->passed, s->end);
-	if (!has_work || find_start(s, first) != CLOG_OK)
-		return has_work ? CLOG_FAILED : CLOG_OK;
+	if (ask_end(s, &s->end) != OUTCOME_DONE || remote_seek(s->remote, 0, &first, s->err) != CLOG_OK ||
+	    find_start(s, first) != OUTCOME_DONE)
+		return OUTCOME_FAILED;
 	release_to(s, s->offset);
 	progress_begin(s->life.log, s->end - MIN(s->offset, s->end));
-	int status = CLOG_OK;
-	while (status == CLOG_OK && s->offset < s->end)
-		status = save_next(s);
+	enum outcome outcome = OUTCOME_DONE;
+	while (outcome == OUTCOME_DONE && s->offset < s->end)
+		outcome = save_next(s);
 	/* Also after an error, the files that are proven release their records. The first error counts. */
 	const struct clog_error cause = *s->err;
-	int ended = end_all(s);
+	enum outcome ended = end_all(s);
 	if (s->hold.status == 0 && s->hold.grant == s->grant)
 		service_commit_place(s->remote->service, &s->hold);
-	if (status == CLOG_OK && ended == CLOG_OK && s->save->offset > 0)
+	if (outcome == OUTCOME_DONE && ended == OUTCOME_DONE && s->save->offset > 0)
 		ended = await_reader(s, s->save->offset);
-	if (status == CLOG_FAILED)
+	if (outcome == OUTCOME_FAILED)
 		*s->err = cause;
 	progress_end();
-	return status == CLOG_FAILED || ended == CLOG_FAILED ? CLOG_FAILED : MAX(status, ended);
+	return MAX(outcome, ended);
 }
 
 static int hold_and_save(struct saving *s)
@@ -374,16 +409,18 @@ static int hold_and_save(struct saving *s)
 	if (rc != 0)
 		return remote_fail(s->remote, rc, "cannot hold the reader '" SERVICE_HISTORY_READER "'", s->err);
 	rc = keeper_start(s->keeper);
-	int status = rc == 0 ? AGAIN : clog_fail(s->err, rc, "cannot start a thread: %s", strerror(-rc));
-	if (rc == 0) {
+	enum outcome outcome = OUTCOME_AGAIN;
+	if (rc != 0) {
+		clog_error_set(s->err, rc, "cannot start a thread: %s", strerror(-rc));
+	} else {
 		keeper_enter(s->keeper);
-		while (status == AGAIN)
-			status = run_pass(s);
+		while (outcome == OUTCOME_AGAIN)
+			outcome = run_pass(s);
 		keeper_leave(s->keeper, 0);
 		keeper_stop(s->keeper);
 	}
 	service_release(s->remote->service, &s->hold, false);
-	return status;
+	return outcome == OUTCOME_DONE ? CLOG_OK : CLOG_FAILED;
 }
 
 int save_run(struct save *save, struct remote *remote, const struct place *place, struct clog_error *err)
@@ -391,7 +428,7 @@ int save_run(struct save *save, struct remote *remote, const struct place *place
 	struct saving s = {.save = save,
 	                   .remote = remote,
 	                   .err = err,
-	                   .hold = {.reader = save->reader, .worker.pid = (uint32_t)getpid()},
+	                   .hold = {.reader = save->reader, .worker.pid = (uint32_t)getpid(), .saves = true},
 	                   .is_urgent = save->now};
 	struct service_state state;
 	struct service_log log;

@@ -26,6 +26,18 @@ static int check(struct transfer *transfer, struct history_head *head)
 	return rc;
 }
 
+static int prove(struct transfer *transfer)
+{
+	struct history_records records = {};
+	int rc = fetch(transfer, &transfer->bytes);
+	if (rc == 0)
+		rc = life_confirm(transfer->life, &transfer->file, &transfer->bytes,
+		                  history_file_open(&transfer->bytes, &records), &records.head, &transfer->error);
+	transfer->mark = lineage_of(&records);
+	history_records_finish(&records);
+	return rc;
+}
+
 /* Compares what the file decompresses to, since a competing run may have compressed the same records differently. */
 static int compare(struct transfer *transfer)
 {
@@ -61,10 +73,20 @@ static int store(struct transfer *transfer)
 
 int transfer_run(struct transfer *transfer)
 {
-	if (transfer->kind == TRANSFER_FETCH)
+	switch (transfer->kind) {
+	case TRANSFER_FETCH:
 		return transfer->status = fetch(transfer, &transfer->bytes);
-	const bool stores = transfer->kind == TRANSFER_STORE || transfer->kind == TRANSFER_REPLACE;
-	transfer->status = stores ? store(transfer) : check(transfer, &transfer->head);
+	case TRANSFER_CHECK:
+		transfer->status = check(transfer, &transfer->head);
+		break;
+	case TRANSFER_PROVE:
+		transfer->status = prove(transfer);
+		break;
+	case TRANSFER_STORE:
+	case TRANSFER_REPLACE:
+		transfer->status = store(transfer);
+		break;
+	}
 	buffer_finish(&transfer->bytes);
 	return transfer->status;
 }

@@ -5,6 +5,7 @@
 
 #include "base/error/error.h"
 #include "cmd/history/life.h"
+#include "cmd/history/lineage.h"
 
 #include <pthread.h>
 
@@ -14,7 +15,7 @@
 enum transfer_kind {
 	TRANSFER_FETCH, /* gets the file's bytes, unchecked */
 	TRANSFER_CHECK, /* gets and checks them, and then drops them */
-	TRANSFER_PROVE, /* the same, but also makes sure that the place has them durably */
+	TRANSFER_PROVE, /* the same, but also makes sure that the place has them durably, and sets `mark` */
 	/* Stores `bytes`, and proves that the file has the records of `head`. -ENOTUNIQ: it has others. */
 	TRANSFER_STORE,
 	TRANSFER_REPLACE, /* the same, but stores nothing unless the place's file is damaged */
@@ -30,6 +31,7 @@ struct transfer {
 	/* The result. */
 	int status; /* 0, or an errno of history.h */
 	struct clog_error error;
+	struct lineage_mark mark;
 	/* Private. */
 	pthread_t thread;
 	bool has_thread;

@@ -162,7 +162,7 @@ static bool needs_next_method(int status)
 }
 
 /* Replaces the current buffer with the next one, and starts filling another. */
-static int refill(struct lane *lane)
+static enum lane_result refill(struct lane *lane)
 {
 	drop(&lane->current);
 	lane->position = 0;
@@ -174,7 +174,7 @@ static int refill(struct lane *lane)
 		if (needs_next_method(rc) && lane->method != LANE_RECORDS)
 			lane->method++;
 		else if (is_new)
-			return rc;
+			return LANE_FAILED;
 		fetch(lane);
 		rc = await(lane);
 	}
@@ -185,7 +185,7 @@ static int refill(struct lane *lane)
 		fetch(lane);
 		remote_send(lane->lanes->remote);
 	}
-	return lane->current.size > 0 ? 0 : LANE_END;
+	return lane->current.size > 0 ? LANE_RECORD : LANE_END;
 }
 
 /* ---- A lane ---- */
@@ -211,26 +211,26 @@ bool lane_is_ready(const struct lane *lane)
 	       (lane->state == LANE_ANSWERED && lane->status == 0);
 }
 
-int lane_peek(struct lane *lane)
+enum lane_result lane_peek(struct lane *lane)
 {
-	const int rc = lane->position < lane->current.size ? 0 : refill(lane);
-	if (rc == 0)
+	const enum lane_result result = lane->position < lane->current.size ? LANE_RECORD : refill(lane);
+	if (result == LANE_RECORD)
 		lane->data = packed_take(lane->current.bytes + lane->position, &lane->record);
-	else if (rc == LANE_END)
+	else if (result == LANE_END)
 		lane->offset = MAX(lane->offset, lane->end);
-	return rc;
+	return result;
 }
 
-int lane_load(struct lane *lane)
+enum lane_result lane_load(struct lane *lane)
 {
 	if (!lane->current.is_stub)
-		return 0;
+		return LANE_RECORD;
 	lane->position = lane->current.size;
 	lane->wants_whole = true;
 	fetch(lane);
-	const int rc = lane_peek(lane);
+	const enum lane_result result = lane_peek(lane);
 	lane->wants_whole = false;
-	return rc;
+	return result;
 }
 
 void lane_pop(struct lane *lane)

@@ -13,7 +13,12 @@
 
 #define LANES_MEMORY_SIZE (96U << 20) /* bytes of all buffers */
 #define LANES_READS_MAX 16U           /* reads in flight */
-#define LANE_END 1                    /* from lane_peek: there is no further record below `end` */
+
+enum lane_result {
+	LANE_RECORD,
+	LANE_END,    /* there is no further record below `end` */
+	LANE_FAILED, /* see `status` */
+};
 
 /* How a lane reads. It moves on to the next method when a read meets damage, or a member that is too old. */
 enum lane_method { LANE_BLOCKS, LANE_RANGES, LANE_RECORDS };
@@ -37,14 +42,14 @@ struct lane {
 	/* The next record, after lane_peek and lane_load. */
 	struct service_record record;
 	const void *data;
+	int status; /* of the read that has answered: after LANE_FAILED, an error for remote_fail */
 	/* Private. */
 	struct lane_buffer current, next;
 	uint32_t position; /* of the record in `current` */
 	uint64_t fetched;  /* the offset after the records in both buffers */
 	enum lane_method method;
 	enum lane_state state;
-	int status;       /* of the read that has answered */
-	bool wants_whole; /* that read is for lane_load */
+	bool wants_whole; /* the read is for lane_load */
 	STAILQ_ENTRY(lane) link;
 };
 
@@ -73,10 +78,10 @@ void lane_begin(struct lane *lane);
 void lane_finish(struct lane *lane);
 /* Whether the next lane_peek returns without waiting. */
 bool lane_is_ready(const struct lane *lane);
-/* Sets the offset, entry and time of `record`. Returns 0, LANE_END, or an error of service_read for remote_fail. */
-int lane_peek(struct lane *lane);
-/* After lane_peek has returned 0: sets `data` and all of `record`, valid until lane_pop. Returns as lane_peek does. */
-int lane_load(struct lane *lane);
+/* Sets the offset, entry and time of `record`. */
+enum lane_result lane_peek(struct lane *lane);
+/* After LANE_RECORD: sets `data` and all of `record`, valid until lane_pop. */
+enum lane_result lane_load(struct lane *lane);
 /* Moves past the record that was loaded. */
 void lane_pop(struct lane *lane);
 

@@ -216,24 +216,57 @@ static int skip_trimmed(struct merge *merge, struct merge_source *source)
 	return report(merge, &notice);
 }
 
-/* Deals with a result of a lane or of its history that is not a record or the end. */
-static int recover(struct merge *merge, struct merge_source *source, int error)
+/* What has come of asking a source for its next record. */
+enum fetch { FETCH_RECORD, FETCH_END, FETCH_AGAIN, FETCH_FAILED };
+
+/* Deals with a lane's error. */
+static enum fetch recover(struct merge *merge, struct merge_source *source, int error)
 {
-	if (error == PAST_OUTAGE && merge->follows && merge->remote != NULL) {
-		const struct clog_error cause = *merge->err;
-		*merge->err = (struct clog_error){0};
-		return outlast(merge, &cause);
-	}
-	if (error == PAST_OUTAGE || error == PAST_FAILED)
-		return CLOG_FAILED;
 	if (past_takes_over(source, error))
-		return CLOG_OK;
-	const int status = error == PAST_SEAM ? CLOG_OK
-	                   : error == -ESTALE ? skip_trimmed(merge, source)
-	                                      : merge_handle(merge, source, error);
-	if (status == CLOG_OK && !source->is_over)
+		return FETCH_AGAIN;
+	if ((error == -ESTALE ? skip_trimmed(merge, source) : merge_handle(merge, source, error)) != CLOG_OK)
+		return FETCH_FAILED;
+	if (!source->is_over)
 		lane_begin(&source->lane);
-	return status;
+	return FETCH_AGAIN;
+}
+
+static enum fetch after_lane(struct merge *merge, struct merge_source *source, enum lane_result result)
+{
+	if (result == LANE_FAILED)
+		return recover(merge, source, source->lane.status);
+	return result == LANE_RECORD ? FETCH_RECORD : FETCH_END;
+}
+
+static enum fetch outlast_place(struct merge *merge)
+{
+	if (!merge->follows || merge->remote == NULL)
+		return FETCH_FAILED;
+	const struct clog_error cause = *merge->err;
+	*merge->err = (struct clog_error){0};
+	return outlast(merge, &cause) == CLOG_OK ? FETCH_AGAIN : FETCH_FAILED;
+}
+
+static enum fetch after_past(struct merge *merge, struct merge_source *source, enum past_result result)
+{
+	switch (result) {
+	case PAST_RECORD:
+		return FETCH_RECORD;
+	case PAST_END:
+		return FETCH_END;
+	case PAST_SEAM:
+		lane_begin(&source->lane);
+		return FETCH_AGAIN;
+	case PAST_AGAIN:
+		return FETCH_AGAIN;
+	case PAST_DAMAGED:
+		return recover(merge, source, -EIO);
+	case PAST_OUTAGE:
+		return outlast_place(merge);
+	case PAST_FAILED:
+		break;
+	}
+	return FETCH_FAILED;
 }
 
 /* Sets an item's key to that of its source's next record. Returns CLOG_OK with a NULL source if there is none. */
@@ -244,14 +277,15 @@ static int advance(struct merge *merge, struct heap_item *item)
 	while (!source->is_over) {
 		if (!lane_is_ready(lane) && output_flush(merge->err) != CLOG_OK)
 			return CLOG_FAILED;
-		const int rc = source->past.is_current ? past_peek(merge, source) : lane_peek(lane);
-		if (rc == LANE_END)
+		const enum fetch fetch = source->past.is_current ? after_past(merge, source, past_peek(merge, source))
+		                                                 : after_lane(merge, source, lane_peek(lane));
+		if (fetch == FETCH_END)
 			break;
-		if (rc == 0) {
+		if (fetch == FETCH_RECORD) {
 			item->key = (struct heap_key){lane->record.time_ns, {lane->record.entry, lane->log}};
 			return CLOG_OK;
 		}
-		if (recover(merge, source, rc) != CLOG_OK)
+		if (fetch == FETCH_FAILED)
 			return CLOG_FAILED;
 	}
 	item->source = NULL;
@@ -260,9 +294,10 @@ static int advance(struct merge *merge, struct heap_item *item)
 
 static int give(struct merge *merge, struct merge_source *source, merge_cb cb, void *arg)
 {
-	const int rc = source->past.is_current ? past_load(merge, source) : lane_load(&source->lane);
-	if (rc != 0)
-		return rc == LANE_END ? CLOG_OK : recover(merge, source, rc);
+	const enum fetch fetch = source->past.is_current ? after_past(merge, source, past_load(merge, source))
+	                                                 : after_lane(merge, source, lane_load(&source->lane));
+	if (fetch != FETCH_RECORD)
+		return fetch == FETCH_FAILED ? CLOG_FAILED : CLOG_OK;
 	merge->has_complained = false;
 	const int status = cb(arg, source);
 	if (source->past.is_current)

@@ -1,6 +1,5 @@
 #include "cmd/search/past.h"
 
-#include "cmd/history/history.h"
 #include "cmd/search/merge.h"
 #include "cmd/tool/clog.h"
 #include "cmd/tool/output.h"
@@ -8,19 +7,20 @@
 #include <inttypes.h>
 #include <sys/param.h>
 
+#define DIVERGED "the cluster has reused offsets, as after a start from a copied data folder"
 #define LIVES_NAMED_MAX 4U
 #define LIVES_TEXT_SIZE (LIVES_NAMED_MAX * (LIFE_NAME_SIZE + 2) + sizeof ", ...")
 
 int past_open(struct past *past, const char *place, struct clog_error *err)
 {
-	int rc = place_open(&past->place, place, past->is_default ? PLACE_FALLBACK : PLACE_READING, err);
+	const int rc = place_open(&past->place, place, past->is_default ? PLACE_FALLBACK : PLACE_READING, err);
 	if (rc != 0)
 		return rc == -EINVAL ? CLOG_USAGE : CLOG_FAILED;
-	rc = past->is_default ? LIFE_NONE : life_init_folder(&past->only, &past->place, err);
-	past->is_life = rc == 0;
-	if (rc < 0)
+	const enum life_result found = past->is_default ? LIFE_NONE : life_init_folder(&past->only, &past->place, err);
+	past->is_life = found == LIFE_FOUND;
+	if (found == LIFE_FAILED)
 		place_close(&past->place);
-	return rc < 0 ? CLOG_FAILED : CLOG_OK;
+	return found == LIFE_FAILED ? CLOG_FAILED : CLOG_OK;
 }
 
 void past_close(struct past *past)
@@ -222,22 +222,26 @@ static uint64_t known_first(const struct merge *merge, const struct merge_source
 }
 
 /* Explains why the history has no record at the offset. The cluster has those from `first` on. */
-static int explain(struct merge *merge, const struct merge_source *source, int rc, uint64_t offset, uint64_t first)
+static enum past_result explain(struct merge *merge, const struct merge_source *source, enum playback_result result,
+                                uint64_t offset, uint64_t first)
 {
 	const struct playback *const playback = source->past.playback;
 	const struct life_file *const file = &playback->file;
-	const bool is_gap = rc == -ENODATA || rc == PLAYBACK_END;
-	if (!is_gap && !history_is_damage(rc)) {
-		clog_error_advised(merge->err, rc, "cannot read record %" PRIu64 " of the log '%.80s': %s", offset,
-		                   source->name, playback->error.text);
-		return rc == -ENOEXEC || rc == -EPROTONOSUPPORT ? PAST_FAILED : PAST_OUTAGE;
+	const bool is_gap = result == PLAYBACK_GAP || result == PLAYBACK_END;
+	if (result == PLAYBACK_DIVERGED || result == PLAYBACK_FAILED) {
+		const int rc = playback->error.code;
+		clog_error_advised(merge->err, rc, "cannot read record %" PRIu64 " of the log '%.80s': %s%s", offset,
+		                   source->name, playback->error.text,
+		                   result == PLAYBACK_DIVERGED ? "; " DIVERGED : "");
+		return result == PLAYBACK_DIVERGED || rc == -ENOEXEC || rc == -EPROTONOSUPPORT ? PAST_FAILED
+		                                                                               : PAST_OUTAGE;
 	}
-	const uint64_t end = MIN(first, rc == PLAYBACK_END ? first : is_gap ? file->start.offset : file->end);
+	const uint64_t end = MIN(first, result == PLAYBACK_END ? first : is_gap ? file->start.offset : file->end);
 	clog_error_advised(merge->err, -ENODATA,
 	                   "cannot read records %" PRIu64 " to %" PRIu64 " of the log '%.80s': %s%s%s", offset, end - 1,
 	                   source->name, is_gap ? "they are missing in " : playback->error.text,
 	                   is_gap ? playback->life.place->name : "", is_gap ? playback->life.path : "");
-	if (rc == -ENODATA && end == file->start.offset) {
+	if (result == PLAYBACK_GAP && end == file->start.offset) {
 		const struct clog_error cause = *merge->err;
 		clog_error_advised(merge->err, cause.code, "%s, whose next file begins at %s", cause.text,
 		                   file->start.time);
@@ -287,13 +291,16 @@ static int seek_source(struct merge *merge, struct merge_source *source, bool wa
 	}
 	uint64_t offset = 0;
 	playback->sharers = merge->count;
-	const int rc = first > 0 ? playback_seek(playback, source->seek_ns, first, &offset, &is_first) : 0;
-	if (rc < 0 || (rc == PLAYBACK_END && offset < first && !source->past.is_alone)) {
-		explain(merge, source, rc, offset, first);
+	const enum playback_result result = first > 0 ? playback_seek(playback, source->seek_ns, first, &offset,
+	                                                              &is_first)
+	                                              : PLAYBACK_FOUND;
+	const bool is_at_end = result == PLAYBACK_END && (offset >= first || source->past.is_alone);
+	if (result != PLAYBACK_FOUND && result != PLAYBACK_LATE && !is_at_end) {
+		explain(merge, source, result, offset, first);
 		return CLOG_FAILED;
 	}
 	source->sought = offset;
-	const bool may_end_earlier = playback->until_ns < UINT64_MAX && rc != 0;
+	const bool may_end_earlier = playback->until_ns < UINT64_MAX && result != PLAYBACK_FOUND;
 	if (warns && is_first && offset < UINT64_MAX && (source->seek_ns > 0 || may_end_earlier))
 		warn_of_start(merge, source, offset);
 	return CLOG_OK;
@@ -318,62 +325,99 @@ int past_seek(struct merge *merge, bool warns)
 
 /* ---- Reading ---- */
 
-static int leave_history(struct merge_source *source, int result)
+/* Compares the last file with the cluster. Gives `if_fits` unless that fails. */
+static enum past_result compare(struct merge *merge, struct merge_source *source, enum past_result if_fits)
+{
+	char name[LIFE_NAME_SIZE];
+	const struct playback *const playback = source->past.playback;
+	int error = 0;
+	switch (lineage_check(merge->remote, source->lane.log, playback->last, &error)) {
+	case LINEAGE_FITS:
+		source->past.compared = playback->last.end;
+		return if_fits;
+	case LINEAGE_UNANSWERED:
+		return merge_handle(merge, source, error) == CLOG_OK ? PAST_AGAIN : PAST_FAILED;
+	case LINEAGE_DIVERGED:
+		break;
+	}
+	clog_error_advised(merge->err, -ENOTUNIQ,
+	                   "the history of '%.80s' has other records than the cluster below offset %" PRIu64
+	                   ": " DIVERGED "; read the cluster's with --history none, and the history's with --life %s",
+	                   source->name, playback->last.end, life_name(playback->life.id, name));
+	return PAST_FAILED;
+}
+
+static enum past_result leave_history(struct merge_source *source, enum past_result result)
 {
 	source->past.is_current = false;
 	playback_rest(source->past.playback);
 	return result;
 }
 
+static enum past_result cross_seam(struct merge *merge, struct merge_source *source)
+{
+	const uint64_t end = source->past.playback->last.end;
+	const enum past_result result = end > 0 && end == source->lane.offset ? compare(merge, source, PAST_SEAM)
+	                                                                      : PAST_SEAM;
+	return result == PAST_SEAM ? leave_history(source, result) : result;
+}
+
 /* Decides what follows when the history has not given the lane's next record. */
-static int miss(struct merge *merge, struct merge_source *source, int rc)
+static enum past_result miss(struct merge *merge, struct merge_source *source, enum playback_result result)
 {
 	struct past_source *const past = &source->past;
 	struct lane *const lane = &source->lane;
-	const bool is_gap = rc == -ENODATA || rc == PLAYBACK_END;
+	const bool is_gap = result == PLAYBACK_GAP || result == PLAYBACK_END;
 	const int refusal = past->refused == lane->offset ? past->refusal : 0;
 	uint64_t first = known_first(merge, source);
-	if (rc == PLAYBACK_LATE || (rc == PLAYBACK_END && past->is_alone)) {
+	/* Where the cluster has the record, its time counts, and not that in the name of an unopened file. */
+	const bool asks_cluster = refusal == 0 && !past->is_alone && (is_gap || first <= lane->offset);
+	if (result == PLAYBACK_DIVERGED)
+		return explain(merge, source, result, lane->offset, first);
+	if (asks_cluster) {
+		if (!is_gap && result != PLAYBACK_LATE)
+			clog_warn("%s; reading from the cluster instead", past->playback->error.text);
+		return cross_seam(merge, source);
+	}
+	if (result == PLAYBACK_LATE || (result == PLAYBACK_END && past->is_alone)) {
 		lane->end = lane->offset;
 		playback_rest(past->playback);
-		return LANE_END;
+		return PAST_END;
 	}
 	if (refusal == -EIO)
-		return leave_history(source, refusal);
-	if (refusal == 0 && !past->is_alone && (is_gap || first <= lane->offset)) {
-		if (!is_gap)
-			clog_warn("%s; reading from the cluster instead", past->playback->error.text);
-		return leave_history(source, PAST_SEAM);
-	}
+		return leave_history(source, PAST_DAMAGED);
 	if (!past->is_alone && merge_find_first(merge, source, &first) != CLOG_OK)
 		return PAST_FAILED;
-	return explain(merge, source, rc, lane->offset, MAX(first, lane->offset + 1));
+	return explain(merge, source, result, lane->offset, MAX(first, lane->offset + 1));
 }
 
-int past_peek(struct merge *merge, struct merge_source *source)
+enum past_result past_peek(struct merge *merge, struct merge_source *source)
 {
 	struct playback *const playback = source->past.playback;
 	struct lane *const lane = &source->lane;
 	if (lane->offset >= lane->end)
-		return LANE_END;
+		return PAST_END;
 	if (!playback_has(playback, lane->offset) && output_flush(merge->err) != CLOG_OK)
 		return PAST_FAILED;
 	playback->sharers = merge->count;
-	const int rc = playback_peek(playback, lane->offset, lane->end);
+	const enum playback_result result = playback_peek(playback, lane->offset, lane->end);
+	if (result != PLAYBACK_FOUND)
+		return miss(merge, source, result);
 	lane->record = playback->records.record;
-	return rc == 0 ? 0 : miss(merge, source, rc);
+	const bool is_new = source->past.compared != playback->last.end && !source->past.is_alone;
+	return is_new ? compare(merge, source, PAST_RECORD) : PAST_RECORD;
 }
 
-int past_load(struct merge *merge, struct merge_source *source)
+enum past_result past_load(struct merge *merge, struct merge_source *source)
 {
 	struct playback *const playback = source->past.playback;
-	if (playback_load(playback) != 0) {
+	if (playback_load(playback) != PLAYBACK_FOUND) {
 		*merge->err = playback->error;
 		return PAST_FAILED;
 	}
 	source->lane.record = playback->records.record;
 	source->lane.data = playback->records.data;
-	return 0;
+	return PAST_RECORD;
 }
 
 bool past_takes_over(struct merge_source *source, int error)
@@ -382,6 +426,11 @@ bool past_takes_over(struct merge_source *source, int error)
 	const bool has_tried = past->refusal == -EIO && error == -EIO && past->refused == source->lane.offset;
 	if (past->playback == NULL || has_tried || (error != -ESTALE && error != -EIO))
 		return false;
+	const struct service_record *const given = &source->lane.record;
+	const uint64_t end = source->lane.offset;
+	if (given->time_ns != 0 && given->offset + 1 == end && past->playback->last.end != end)
+		past->playback->last = (struct lineage_mark){
+			.end = end, .time_ns = given->time_ns, .entry = given->entry};
 	past->refusal = error;
 	past->refused = source->lane.offset;
 	past->is_current = true;
@@ -396,6 +445,7 @@ bool past_take_rest(struct merge_source *source, size_t *size)
 	    playback->records.last_ns > playback->until_ns)
 		return false;
 	*size = (size_t)((const char *)buffer_end(&playback->records.stream) - playback->records.data);
-	source->lane.record.offset = playback->file.end - 1;
+	source->lane.record = (struct service_record){
+		.offset = playback->last.end - 1, .entry = playback->last.entry, .time_ns = playback->last.time_ns};
 	return true;
 }

@@ -2,7 +2,10 @@
  *
  * A source reads its history for as long as that has the next record, and then goes on in its lane. If the cluster has
  * trimmed that record, or cannot read it, the source lists the place again and returns to it. A saver stores records
- * before retention may trim them, so if the place still lacks the record, it is lost. That ends the search. */
+ * before retention may trim them, so if the place still lacks the record, it is lost. That ends the search.
+ *
+ * So does a file that has diverged from the cluster (cmd/history/lineage.h). Each file is compared before any of its
+ * records is given, and the last one again before the source goes on in its lane. */
 #ifndef CLOG_CMD_SEARCH_PAST_H
 #define CLOG_CMD_SEARCH_PAST_H
 
@@ -14,11 +17,14 @@ struct merge_source;
 
 #define PAST_NOTICES_MAX 5U /* logs whose history gets a warning of its own */
 
-/* Results of past_peek besides 0, LANE_END and errors. */
-enum {
-	PAST_SEAM = 2, /* the source is to go on in its lane */
-	PAST_OUTAGE,   /* the place has failed, which may pass; the merge's `err` has the cause */
-	PAST_FAILED,   /* likewise, for good */
+enum past_result {
+	PAST_RECORD,
+	PAST_END,
+	PAST_SEAM,    /* the source is to go on in its lane */
+	PAST_AGAIN,   /* merge_handle has dealt with an error of the cluster */
+	PAST_DAMAGED, /* the lane has failed with -EIO, and the history cannot make up for it */
+	PAST_OUTAGE,  /* the place has failed, which may pass; the merge's `err` has the cause */
+	PAST_FAILED,  /* likewise, for good */
 };
 
 /* The history of a search. Zero it, and set the first fields. */
@@ -45,6 +51,7 @@ struct past_source {
 	bool seeks;                /* within past_seek */
 	int refusal;               /* the lane's last error that sent the source to its history, */
 	uint64_t refused;          /* and its offset */
+	uint64_t compared;         /* the end of the last file that was compared with the cluster */
 };
 
 /* Except where noted, the calls that return int give CLOG_OK, or another status with a sentence. */
@@ -72,10 +79,9 @@ void past_detach(struct merge_source *source);
 int past_seek(struct merge *merge, bool warns);
 /* For a read from offset 0, which the cluster may well have: names the log's other lives, if it has any. */
 void past_warn_of_lives(struct merge *merge, const struct merge_source *source);
-/* As lane_peek and lane_load, for a source whose history is current. They return the lane's error, once, if the history
- * cannot make up for it. */
-int past_peek(struct merge *merge, struct merge_source *source);
-int past_load(struct merge *merge, struct merge_source *source);
+/* As lane_peek and lane_load, for a source whose history is current. */
+[[nodiscard]] enum past_result past_peek(struct merge *merge, struct merge_source *source);
+[[nodiscard]] enum past_result past_load(struct merge *merge, struct merge_source *source);
 /* Makes the history current if it may have the record at which the lane has failed so. */
 bool past_takes_over(struct merge_source *source, int error);
 /* If the search wants all of the loaded record's file from there on, this gives the size of those bytes at the lane's

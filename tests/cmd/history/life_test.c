@@ -72,7 +72,7 @@ static uint64_t add(uint64_t offset, uint32_t count, uint64_t time_ns, bool land
 static void expect(uint64_t offset, size_t skip, uint64_t first, uint64_t end)
 {
 	struct life_file file;
-	assert_int_equal(life_find(&life, offset, skip, &file, &err), 0);
+	assert_int_equal(life_find(&life, offset, skip, &file, &err), LIFE_FOUND);
 	assert_true(file.start.offset == first && file.end == end);
 }
 
@@ -86,7 +86,7 @@ static void two_listings_find_any_offset_or_time(void **state)
 		listings = 0;
 		expect(10 * i + 9, 0, 10 * i, 10 * i + 10);
 		life_forget(&life);
-		assert_int_equal(life_before(&life, MARCH_NS + (i + 1) * SECOND_NS, &file, &err), 0);
+		assert_int_equal(life_before(&life, MARCH_NS + (i + 1) * SECOND_NS, &file, &err), LIFE_FOUND);
 		assert_true(file.start.offset == 10 * i && listings == 4);
 	}
 	assert_int_equal(life_before(&life, MARCH_NS + SECOND_NS - 1, &file, &err), LIFE_NONE);
@@ -145,9 +145,9 @@ static void other_names_and_empty_subfolders_are_ignored(void **state)
 	for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
 		create(names[i]);
 	life_forget(&life);
-	assert_int_equal(life_before(&life, UINT64_MAX, &file, &err), 0);
+	assert_int_equal(life_before(&life, UINT64_MAX, &file, &err), LIFE_FOUND);
 	assert_int_equal(file.end, 3);
-	assert_int_equal(life_next(&life, position, &file, &err), 0);
+	assert_int_equal(life_next(&life, position, &file, &err), LIFE_FOUND);
 	assert_int_equal(life_next(&life, position, &file, &err), LIFE_NONE);
 }
 
@@ -162,7 +162,7 @@ static void a_place_that_is_only_named_like_a_life_is_none(void **state)
 	assert_int_equal(life_init_folder(&found, &other, &err), LIFE_NONE);
 	place_close(&other);
 	assert_int_equal(place_open(&other, "orders/7-1/.", PLACE_READING, &err), 0);
-	assert_int_equal(life_init_folder(&found, &other, &err), 0);
+	assert_int_equal(life_init_folder(&found, &other, &err), LIFE_FOUND);
 	assert_true(found.id.cluster == 7 && found.id.log == 1 && strcmp(found.log, "orders") == 0);
 	life_finish(&found);
 	place_close(&other);

@@ -97,11 +97,12 @@ class HistoryTest(WithHistory, MemberTest):
     """One member with the log `orders`, and the empty folder `old`."""
 
     starts = False
+    options = ()  # of the member, besides --grpc
 
     def setUp(self):
         pass_midnight()
         super().setUp()
-        self.member.options = ("--grpc", ADDRESS)
+        self.member.options = ("--grpc", ADDRESS, *self.options)
         self.member.start()
         self.old = self.member.folder + "/old"
         self.shell("mkdir old mnt/orders")

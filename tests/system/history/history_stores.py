@@ -5,6 +5,7 @@ import json
 import os
 import random
 import re
+import shutil
 import signal
 import subprocess
 
@@ -91,12 +92,84 @@ class S3(WebDav):
         self.assertIn(requests.pop("PUT"), range(20, 25), "a store that has just started refuses a few")
         self.assertEqual(requests, {"HEAD": 2 * 20, "GET": 20 + 2})
         self.say(f"history save {self.place} orders")
-        self.assertEqual(counter.take(), {"GET": 1}, "a run without work")
+        self.assertEqual(counter.take(), {"GET": 3}, "a run without work")
         self.say("trim orders 200")
         self.assertEqual(self.say(f"read orders 0.. --history {self.place}"), lines(0, 205))
         self.assertEqual(counter.take(), {"HEAD": 20, "GET": 20 + 2})
         self.assertEqual(self.say(f"read orders 123 --history {self.place}"), lines(123, 124))
         self.assertEqual(counter.take(), {"HEAD": 1, "GET": 1 + 2})
+
+
+class Amazon(WithStore, HistoryTest):
+    kind = object_store.Amazon
+
+    def setUp(self):
+        super().setUp()
+        self.place = self.open_store()
+
+    def test_a_bucket_with_object_lock_takes_a_large_file_in_one_request(self):
+        self.span, data = 1 << 24, random.Random(1).randbytes(900_000)
+        for _ in range(8):
+            self.clog("append", "--log", "orders", feed=data)
+        self.say(f"history save {self.place} orders --now")
+        self.say("trim orders 8")
+        self.assert_same(self.say(f"read orders 0.. --history {self.place}"), data * 8, "the history")
+        self.assertEqual(self.store.requests["PUT"], 1)
+
+    def test_a_bucket_that_encrypts_by_default_needs_no_setting(self):
+        self.store.encrypts = True
+        self.put(0, 10)
+        self.assertIn(b"10 records saved", self.say(f"history save {self.place} orders"))
+
+    def test_errors_keep_their_cause_also_with_the_longest_name(self):
+        log = "x" * 255
+        os.mkdir(self.member.path(log))
+        self.put(0, 10, log)
+        self.say(f"history save {self.place} {log}")
+        self.say(f"trim {log} 10")
+        self.put(10, 20, log)
+        denial = f"User: arn:aws:iam::123456789012:user/saver may not write arn:aws:s3:::{log} because of a boundary"
+        for verb, refusal, words, cause in (
+                ("GET", ("InvalidObjectState", "no"), f"read {log} 0.. --history {self.place}", "Object in GLACIER"),
+                ("PUT", ("AccessDenied", denial), f"history save {self.place} {log}", "AccessDenied: .* a boundary"),
+                ("LIST", ("InvalidAccessKeyId", "No such key."), f"history check {self.place}", "KeyId: No such key")):
+            self.store.refusals = {verb: refusal}
+            self.say(words, status=1, warns=f".*rclone:store:bucket.*: rclone exited with status 1: .*{cause}.*")
+
+
+class Settings(HistoryTest):
+    """The remote `r` is an alias of `inner`, which is one of the folder `old`."""
+
+    def round_trip(self):
+        self.put(0, 10)
+        self.say("history save rclone:r: orders")
+        self.assertEqual(self.plain(), lines(0, 10))
+        self.say("trim orders 10")
+        self.assertEqual(self.say("read orders 0.. --history rclone:r:"), lines(0, 10))
+
+    def test_variables_describe_remotes_and_change_nothing_else(self):
+        flags = ("EXCLUDE=*.zst INCLUDE=x MAX_AGE=1ms MIN_AGE=1h MAX_SIZE=1B MAX_DEPTH=0 PROGRESS=true DRY_RUN=true "
+                 "HEAD=5 OFFSET=1 DISCARD=true SEPARATOR=| CSV=true DIRS_ONLY=true DIR_SLASH=false ABSOLUTE=true "
+                 "USE_JSON_LOG=true LOG_FILE=rclone.log INTERACTIVE=true STATS=1ms VERBOSE=2 QUIET=true SIZE=1 "
+                 "MAX_TRANSFER=1B ERROR_ON_NO_TRANSFER=true CONFIG_R_GLOBAL.DRY_RUN=true CONFIG=/dev/null "
+                 f"CONFIG_R_TYPE=alias CONFIG_R_REMOTE=inner: CONFIG_INNER_TYPE=alias ALIAS_REMOTE={self.old}")
+        self.variables = dict(("RCLONE_" + flag).split("=") for flag in flags.split()) | {"INVOCATION_ID": "1"}
+        self.round_trip()
+        self.say("history check rclone:typo:", status=1,
+                 warns="cannot list rclone:typo:: rclone exited with status 1: Failed to create .* section in config.*")
+
+    def test_a_remotes_own_flags_change_nothing_either(self):
+        """rclone obeys them from version 1.71. For older ones, the script shows what it is given."""
+        with open(self.member.folder + "/rclone.conf", "w", encoding="ascii") as file:
+            file.write("[r]\ntype = alias\nremote = inner:\nglobal.progress = true\nglobal.timeout = 1m\n"
+                       f"[inner]\ntype = alias\nremote = {self.old}\nglobal.dry_run = true\nglobal.max_depth = 0\n")
+        self.script("rclone", f'cp /proc/$$/environ environ; exec {shutil.which("rclone")} "$@"')
+        self.shell("sed -i 1s/sh/bash/ bin/rclone")  # dash would drop variables with a dot
+        self.variables |= {"RCLONE_CONFIG": file.name, "RCLONE_BWLIMIT": "10M"}
+        self.round_trip()
+        self.assertEqual(set(re.findall(r"RCLONE_([^=]+=)", read(self.member.folder + "/environ").decode())),
+                         {"CONFIG=", "BWLIMIT=", "CONFIG_R_GLOBAL.PROGRESS=", "CONFIG_INNER_GLOBAL.DRY_RUN=",
+                          "CONFIG_INNER_GLOBAL.MAX_DEPTH="})
 
 
 class Misbehaving(HistoryTest):
