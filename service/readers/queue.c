@@ -12,6 +12,8 @@ int service_take(struct service *service, struct service_take *take, void (*cb)(
 	take->arg = arg;
 	if (take->token == 0)
 		return -EINVAL;
+	if (service_reader_is_reserved(service, take->reader))
+		return -EPERM;
 	return service->ops->take == NULL ? -EPROTONOSUPPORT : service->ops->take(service, take);
 }
 

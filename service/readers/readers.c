@@ -63,6 +63,8 @@ int service_hold(struct service *service, struct service_hold *hold, void (*cb)(
 	                              .arg = arg};
 	if (hold->token == 0)
 		return -EINVAL;
+	if (!hold->saves && service_reader_is_reserved(service, hold->reader))
+		return -EPERM;
 	return service->ops->hold == NULL ? -EIDRM : service->ops->hold(service, hold);
 }
 

@@ -134,7 +134,7 @@ ROWS = {
               log("ConsumeStream")],
         kafka=[("offset", "LOG", -1), ("fetch", "LOG", 0)],
         clog=on_log("read 0..", "tail", "backup - --records-only")),
-    "save history, once a run with `admin` has set that up": Row(given="saved", clog=["history save . LOG"]),
+    "save history": Row(given="saved", clog=["history save . LOG"]),
     "create a log or topic": Row(
         "create_log", mount=[("mkdir", "LOG-new")], http=[f"PUT {L}-new", f"PUT {T}?partitions=2"],
         grpc=[("CreateLog", {"log": "LOG-new"}), topic("CREATE", partitions=2)],

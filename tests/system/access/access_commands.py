@@ -33,7 +33,7 @@ from wait import until
 ROOT = pathlib.Path(__file__).resolve().parents[3]
 SERVER, HTTP = "127.0.0.1:8400", "127.0.0.1:7480"
 OLD_RIGHTS = ("produce", "consume", "observe", "admin")  # a grant of these leaves the level alone
-PAIRS = ("produce,read", "produce,consume", "read,admin")
+PAIRS = ("produce,read", "produce,consume", "read,admin", "consume,admin")
 METHODS = {method.name: method for module in (log_pb2, clog_pb2)
            for service in module.DESCRIPTOR.services_by_name.values() for method in service.methods}
 STREAMING = ("ProduceStream", "ConsumeReader", "Work", "Lock")

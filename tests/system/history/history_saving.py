@@ -169,22 +169,11 @@ class Logs(HistoryTest):
         self.save(status=1, warns="cannot save 'orders': its reader is paused; run 'clog reader resume .*")
         self.assertEqual(read(self.member.path("orders/readers/clog.history/keep")), b"1\n")
 
-    def test_only_the_first_run_needs_admin(self):
-        token = self.member.folder + "/token"
-        self.say(f"token create saver --grant read,consume --out {token}")
-        self.put(0, 10)
-        as_saver = {"target": ("--server", "plaintext://" + self.target[1], "--token-file", token)}
-        self.save(status=1, warns=".*: cannot set up the reader 'clog.history': .*admin.*", **as_saver)
-        self.assertEqual(self.files(), [])
-        self.save()
-        self.put(10, 20)
-        self.assertIn("10 records saved", self.save(**as_saver))
-
     def test_a_pattern_saves_what_may_be_read_and_says_that_more_is_withheld(self):
         self.save()
         self.shell(f"clog() {{ {Files.program()} \"$@\"; }}; clog cert init ca --cluster clog; "
                    "clog cert member ca one --host 127.0.0.1 --out one; clog cert client ca saver --out saver; "
-                   "echo 'p, saver, orders, consume' > policy; cp policy mnt/acl", quiet=False)
+                   "printf 'p, saver, orders, %s\\n' admin consume > policy; cp policy mnt/acl", quiet=False)
         self.assertEqual(self.member.stop(), 0)
         self.member.options += ("--tls", self.member.folder + "/one")
         self.member.start()
@@ -280,6 +269,24 @@ class Proof(HistoryTest):
         self.flip(self.files()[-1])
         self.save("orders --now", warns=LACKS)
         self.assertEqual(self.plain(), lines(5, 70))
+
+    def test_a_run_without_a_due_file_saves_what_the_end_of_the_place_has_lost(self):
+        for lose in os.remove, lambda path: os.truncate(path, 0), lambda _: shutil.rmtree(self.old + "/orders"):
+            lose(self.files()[-1])
+            self.assertIn("the history ends below offset 45\n", self.save(warns=LACKS))
+            self.assertEqual(self.plain(), lines(0, 45))
+            self.assertEqual(self.save(), "orders: 0 records saved; the history ends below offset 45\n")
+
+    def test_a_run_without_a_due_file_fails_if_the_lost_end_is_trimmed(self):
+        self.save("orders --now")
+        self.say("trim orders 45")
+        os.remove(self.files()[-1])
+        self.save(status=1, warns=LACKS + "\nclog: the history of 'orders' lacks records 40 to 44, .*" + INCOMPLETE)
+
+    def test_after_a_trim_of_all_records_a_run_names_the_true_end(self):
+        self.say("trim orders 45", warns=".*clog.history.*")
+        self.save(status=1, warns="the history of 'orders' lacks records 40 to 44, .*" + INCOMPLETE)
+        self.assertEqual(self.save(), "orders: 0 records saved; the history ends below offset 40\n")
 
     def test_nothing_is_overwritten_that_may_be_right(self):
         life = tuple(map(int, self.files()[0].split("/")[-3].split("-")))

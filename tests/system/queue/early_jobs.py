@@ -12,9 +12,10 @@ from cluster import clog
 from http_client import Door
 from member import read
 from mount_later import Mounts
+from stubs import Client, clog_pb2
 from wait import until
 
-HTTP, KAFKA = "127.0.0.1:8480", "127.0.0.1:9092"
+GRPC, HTTP, KAFKA = "127.0.0.1:8400", "127.0.0.1:8480", "127.0.0.1:9092"
 DUE, DELAY, PAUSES = "due times", "the reader's 'delay' setting", "the pauses of waiting jobs"
 FAIL = "echo a >> $L/append; { cat > /dev/null; echo %s >&0; } <> $R/take"
 # Scripts that leave the job "a" waiting, and the wait that a holder then ignores. A log never forgets its due times.
@@ -96,9 +97,12 @@ class Command(Mounts):
 
     def test_status_does_not_name_the_reader_of_history(self):
         self.sh("echo a >> $L/due/1h; mkdir $R/../clog.history")
-        with self.open("../clog.history/pending") as pending:
-            pending.read()
-            self.assertEqual(self.notes(), [])
+        client = Client(GRPC)
+        self.addCleanup(client.close)
+        reader = client.clog.ListReaders(clog_pb2.ReaderRequest(log="log")).readers[-1]
+        request = clog_pb2.HoldRequest(log="log", reader_id=reader.id, token=7, saves=True)
+        until(lambda: client.clog.HoldReader(request).held)
+        self.assertEqual((reader.name, self.notes()), ("clog.history", []))
 
     def test_status_names_a_reader_that_a_kafka_group_holds(self):
         self.sh("echo in_flight=4 > $R/delivery; echo a >> $L/due/1h")
