@@ -16,7 +16,7 @@ jwt:                  # accept JSON Web Tokens
   issuer: ""
   audience: ""        # by default the cluster's name
 history:              # a CronJob that runs 'clog history save'; it needs logs, and either place or claim
-  logs: []            # logs, topics or patterns, such as [orders, "web-*"]
+  logs: []            # logs, topics or patterns, such as [orders, "web-*"]; the client 'history' needs admin and consume on them
   place: ""           # rclone:REMOTE:PATH
   rcloneSecret: ""    # for place: a Secret whose key rclone.conf describes REMOTE
   claim: ""           # an existing PersistentVolumeClaim to save into

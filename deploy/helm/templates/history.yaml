@@ -1,6 +1,6 @@
 {{- $history := .Values.history | default dict }}
 {{- if $history.logs }}
-# It connects as the client 'history'. If you have an access list, grant it 'admin' and 'consume' on its logs.
+# It connects as the client 'history'. An access list must grant it 'admin' and 'consume' on its logs (NOTES.txt).
 apiVersion: batch/v1
 kind: CronJob
 metadata:
