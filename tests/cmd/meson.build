@@ -37,7 +37,7 @@ foreach place : ['commands/histogram', 'consume/reason', 'search/sorter', 'tool/
   test(name, executable(name + '_test', place + '_test.c', include_directories: root,
     dependencies: [clog_commands_dep, client_dep, dependency('cmocka')]), suite: 'cmd')
 endforeach
-foreach name : ['history_file', 'life']
+foreach name : ['history_file', 'life', 'rclone_error']
   test(name, executable(name + '_test', 'history' / name + '_test.c', '../log/fixture/folder.c', include_directories: root,
     dependencies: [clog_commands_dep, dependency('cmocka')]), suite: 'cmd')
 endforeach

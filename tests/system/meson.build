@@ -109,6 +109,8 @@ folders = {
     'grpc_tls': 120,
   },
   'history': {
+    'history_diverged': 180,
+    'history_reader': 180,
     'history_reading': 180,
     'history_saving': 180,
   },
@@ -386,7 +388,8 @@ endforeach
 foreach name, tests : {'append_wait': ['OneMember', 'FullDisk'], 'append_outage': ['ThreeMembers']}
   test(name, python, args: ['-B', files('commands/append_wait.py'), clogd, tests], depends: clog, suite: ['system', 'long'], timeout: 360)
 endforeach
-foreach name, tests : {'history_stores': ['WebDav', 'S3', 'Misbehaving'], 'history_faults': ['Faults', 'FaultsInS3'],
+foreach name, tests : {'history_stores': ['WebDav', 'S3', 'Misbehaving', 'Amazon', 'Settings'],
+  'history_faults': ['Faults', 'FaultsInS3'],
   'history_faults_folder': ['FaultsInAFolder', 'FaultsOfOneSaver']}
   test(name, python, args: ['-B', files('history/history_stores.py'), clogd, tests], depends: clog, suite: ['system', 'long'],
     timeout: 900, priority: 1)
