@@ -322,6 +322,7 @@ bool service_explain(struct service *service, const struct service_command *comm
 	if (status == -ESHUTDOWN && service != NULL && !service->is_remote)
 		service_state(service, &state);
 	if (refuse_if(state.removed, REFUSAL_MEMBER_REMOVED, cause) != 0 ||
+	    refuse_if(state.condition == SERVICE_STRAY, REFUSAL_MEMBER_STRAY, cause) != 0 ||
 	    (command != NULL && status != 0 && explain_command(service, command, status, cause) != 0))
 		return true;
 	clog_error_usual(cause, status);

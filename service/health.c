@@ -51,12 +51,14 @@ static const struct {
                                "cleanup may be delayed",
                                "has an unresponsive disk"},
 	[SERVICE_STRAY] = {"stray", false,
-                           "this member is a cluster of its own, but most of its --join list runs as another cluster, "
-                           "which never gets its records; to rejoin, stop it and move its data folder to a safe place, "
-                           "or to stay apart, remove --join",
+                           "this member is a cluster of its own, but another cluster counts it as a member, so it "
+                           "refuses appends and reads; check that its --data disk is mounted. To rejoin, stop it, move "
+                           "its data folder to a safe place, and start it with --join and the others' addresses. If "
+                           "its own data is the right one, run 'clog cluster override' with its address in --server",
                            "is a cluster of its own"},
 	[SERVICE_CHECKING] = {"catching_up", false,
-                              "this member is alone, and is checking that its --join list is not another cluster",
+                              "this member is checking that it belongs to no other cluster; appends through it will "
+                              "wait for a few seconds",
                               "is starting"},
 	[SERVICE_HELD_UP] =
 		{"stalled", true,

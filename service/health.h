@@ -22,8 +22,8 @@ enum service_condition {
 	SERVICE_DISABLED,     /* damage that is not repaired makes it refuse appends */
 	SERVICE_SILENT,       /* it has sent no health report since it, or the observing member, started */
 	SERVICE_READ_HUNG,    /* a read or a background job does not return from its disk */
-	SERVICE_STRAY,        /* it runs alone, while most members on its --join list form another cluster */
-	SERVICE_CHECKING,     /* it runs alone, and has not yet heard from the members on its --join list */
+	SERVICE_STRAY,        /* it runs alone, while another cluster counts it as a member */
+	SERVICE_CHECKING,     /* it is new and alone, and listens for such a cluster before it serves */
 	SERVICE_HELD_UP,      /* it lost contact with other members because its own loop did not run */
 	SERVICE_REJECTS,      /* it drops the leader's entries, because they contradict its log */
 	SERVICE_CONDITIONS

@@ -271,6 +271,22 @@ void service_state(struct service *service, struct service_state *state)
 	state->away = service->away;
 	if (service->kafka_fault[0] != '\0' && !state->spare)
 		state->kafka_fault = service->kafka_fault;
+	if (service->stray == SERVICE_WELL)
+		return;
+	/* Nothing may bind itself to this cluster, such as a client or the lines of a spool. */
+	state->cluster = 0;
+	state->settled = state->settled && !service_is_listening(service);
+	if (service_is_stray(service) || state->condition == SERVICE_WELL)
+		state->condition = service->stray;
+}
+
+void service_tell_stray(struct service *service, enum service_condition stray)
+{
+	if (stray == service->stray)
+		return;
+	service->stray = stray;
+	service_mark_logs(service);
+	service_tell_more(service);
 }
 
 void service_tell_certificate(struct service *service, uint64_t until_s, const char *refusal)

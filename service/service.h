@@ -50,7 +50,7 @@ struct service_state {
 	uint64_t start_ns;     /* when this service was started */
 	uint64_t term;
 	uint64_t commit;                  /* entry */
-	uint64_t cluster;                 /* its id, which a restore or a recovery changes; 0: not known yet */
+	uint64_t cluster;                 /* its id, which a restore or recovery changes; 0: not known, or in doubt */
 	unsigned level;                   /* of the formats that the cluster writes (levels.h); 0: not known */
 	bool compresses;                  /* the switch of compression.h is on */
 	uint32_t id_window_ms;            /* for appends with ids (ids.h); 0: they are off, or the leader is older */
@@ -291,6 +291,7 @@ struct service {
 	enum service_condition weak_condition;
 	uint64_t disk_free_size; /* service_tell_disk; 0: unknown */
 	uint32_t disk_reader;    /* service_tell_disk_reader */
+	enum service_condition stray; /* service_tell_stray */
 	struct service_broker broker;
 	char kafka_fault[SERVICE_HEALTH_SIZE];
 	bool (*has_members)(void *coordinator, const char *name); /* service_coordinate */
@@ -300,6 +301,20 @@ struct service {
 	                   void *arg);
 };
 
+/* Whether a member is stray (cluster/members/stray.h). It refuses changes by itself, with -ESHUTDOWN. Each interface
+ * must refuse reads in the same way, unless they are for a backup. It does so before it checks the caller, whose token
+ * or rights only the other cluster may know. */
+static inline bool service_is_stray(const struct service *service)
+{
+	return service->stray == SERVICE_STRAY;
+}
+/* Whether a member has yet to find out if it is stray. Interfaces let such requests wait meanwhile. */
+static inline bool service_is_listening(const struct service *service)
+{
+	return service->stray == SERVICE_CHECKING;
+}
+/* Sets these two states: SERVICE_STRAY, SERVICE_CHECKING, or SERVICE_WELL for neither. A change calls the watches. */
+void service_tell_stray(struct service *service, enum service_condition stray);
 /* From now on service_state gives this certificate_until_s and certificate_refusal. A change calls the watches. */
 void service_tell_certificate(struct service *service, uint64_t until_s, const char *refusal);
 /* Tells a member how many bytes are free on its disk, so that it can name a reader before that fills it. */
