@@ -118,6 +118,9 @@ void known_save(struct spool_log *log)
 static int authorize(const struct spool *spool, const struct about *about, uint64_t user)
 {
 	const struct auth_principal principal = access_unpack(user);
+	/* The rules of such a member are not those of the cluster that will get the lines. */
+	if (service_is_stray(spool->service) || service_is_listening(spool->service))
+		return -EAGAIN;
 	return auth_authorize(spool->auth, &principal, AUTH_PRODUCE, about->name);
 }
 
