@@ -140,7 +140,8 @@ static void drop(struct lock_member *member, struct lock_claim *claim, int statu
 /* Returns 0, or the error with which this member refuses locks in the log. */
 static int refusal(const struct cluster *cluster, uint32_t log)
 {
-	if (!cluster->started || cluster->stopping || cluster->failure != 0 || cluster->members.removed)
+	if (!cluster->started || cluster->stopping || cluster->failure != 0 || cluster->members.removed ||
+	    service_is_stray(&cluster->service))
 		return -ESHUTDOWN;
 	if (cluster->members.spare)
 		return -EHOSTUNREACH;

@@ -82,6 +82,8 @@ int served_reader_status(const struct cluster *cluster, uint32_t reader)
 	const struct catalog *table = &cluster->logs.served;
 	if (!cluster->started || cluster->stopping || cluster->failure != 0 || cluster->members.removed)
 		return -ESHUTDOWN;
+	if (service_is_stray(&cluster->service))
+		return -ESHUTDOWN;
 	if (cluster->members.spare)
 		return -EHOSTUNREACH;
 	if (readers_row(&table->readers, reader) != NULL)

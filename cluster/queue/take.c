@@ -323,7 +323,8 @@ static void raise_level(struct cluster *cluster)
 
 void take_advance(struct cluster *cluster)
 {
-	const bool ends = cluster->stopping || cluster->failure != 0 || cluster->members.removed;
+	const bool ends = cluster->stopping || cluster->failure != 0 || cluster->members.removed ||
+	                  service_is_stray(&cluster->service);
 	if (ends || cluster->members.spare)
 		end_all(cluster, ends ? -ESHUTDOWN : -EHOSTUNREACH);
 	if (cluster->failure != 0 || cluster->stopped || cluster_detached(cluster))
