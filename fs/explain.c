@@ -41,6 +41,11 @@ static void compose(struct fs *fs, uid_t user, int error, const char *cause, con
 		               "put a valid token or certificate in place of the mount's");
 		return;
 	}
+	if (error == -ESHUTDOWN && service_is_stray(fs->service)) {
+		(void)snprintf(text, REFUSALS_LINE_SIZE, "%s; use another member, and read status/health",
+		               refusal_row(REFUSAL_MEMBER_STRAY)->sentence);
+		return;
+	}
 	if (cause == NULL && error == -EIDRM && service_withholds(fs->service, SERVICE_WITHHELD_LOGS))
 		cause = "the log or reader was removed, or the mount's certificate or token has lost its rights on it";
 	const bool advises = usual->advice != NULL;

@@ -6,7 +6,9 @@
  *
  * A mount that is a network client learns of readers only by asking. After a hand-over the kernel still has nodes of
  * readers that the last process knew, such as a worker's current folder. So a request for an unknown reader is parked
- * while we ask. */
+ * while we ask.
+ *
+ * A stray member refuses every request for the contents of a log, since it may have another cluster's logs. */
 #include "fs/caller/inquiry.h"
 #include "fs/core/raw.h"
 
@@ -150,6 +152,30 @@ static int park(struct fs *fs, fuse_req_t req, uint64_t node, int absence, bool 
 
 /* ---- Requests ---- */
 
+/* Whether the member is stray, or has yet to find out. If so, the request is refused or parked. */
+static bool is_stopped(struct fs *fs, fuse_req_t req, uint64_t node)
+{
+	if (!service_is_stray(fs->service) && !service_is_listening(fs->service))
+		return false;
+	const int rc = service_is_stray(fs->service) ? -ESHUTDOWN : park(fs, req, node, -ENOENT, false);
+	if (rc != 0)
+		reply_error(req, rc);
+	return true;
+}
+
+static bool lies_in_log(enum node_kind kind)
+{
+	while (kind != NODE_NONE && kind != NODE_LOG)
+		kind = node_type(kind)->folder;
+	return kind == NODE_LOG;
+}
+
+/* A log's own folder shows nothing, and is on the way to its spool/. */
+static bool shows_data(enum node_kind kind)
+{
+	return kind == NODE_ACL || (kind != NODE_LOG && lies_in_log(kind));
+}
+
 void presence_lookup(struct fs *fs, fuse_req_t req, const char *name)
 {
 	struct service_log log;
@@ -159,6 +185,8 @@ void presence_lookup(struct fs *fs, fuse_req_t req, const char *name)
 		tree_log_entry(req, log.id);
 		return;
 	}
+	if (is_stopped(fs, req, node_id(NODE_ROOT, 0)))
+		return;
 	if (presence_is_blank(fs)) { /* it cannot say that there is no such log */
 		const int rc = park(fs, req, node_id(NODE_ROOT, 0), -ENOENT, false);
 		if (rc != 0)
@@ -184,16 +212,15 @@ bool presence_is_blank(const struct fs *fs)
 /* Whether the node would show the default log, for which such a client has only zeros. */
 static bool is_placeholder(const struct fs *fs, uint64_t node)
 {
-	enum node_kind kind = node_kind(node);
-	while (kind != NODE_NONE && kind != NODE_LOG)
-		kind = node_type(kind)->folder;
-	return kind == NODE_LOG && presence_is_blank(fs);
+	return lies_in_log(node_kind(node)) && presence_is_blank(fs);
 }
 
 bool presence_check(struct fs *fs, fuse_req_t req, uint64_t node, int error)
 {
 	struct service_log log;
 	struct service_reader reader;
+	if (shows_data(node_kind(node)) && is_stopped(fs, req, node))
+		return false;
 	const bool has_log = node_is_plain(node) ? !is_placeholder(fs, node) : logs_of(fs, node, &log) == 0;
 	if (has_log && (!node_is_of_reader(node) || readers_of(fs, node, &reader) == 0))
 		return true;

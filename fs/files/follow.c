@@ -49,7 +49,7 @@ static bool is_named(const struct follow_handle *handle)
 static bool has_more(struct follow_handle *handle)
 {
 	struct service_log log;
-	if (access_is_revoked(&handle->handle)) {
+	if (service_is_stray(handle->handle.fs->service) || access_is_revoked(&handle->handle)) {
 		if (is_named(handle))
 			cursor_finish(&handle->cursor);
 		return true;
@@ -216,6 +216,8 @@ static void serve(struct follow_handle *handle)
 		if (rc == 0 && !has_more(handle))
 			break;
 		/* It may have waited for long: whether it may still read is asked now. */
+		if (rc == 0 && service_is_stray(fs->service))
+			rc = -ESHUTDOWN;
 		if (rc == 0)
 			rc = access_ask(fs, handle->handle.opener, handle->handle.kept->node, false);
 		if (rc != 0) {
