@@ -125,12 +125,9 @@ static struct observe_field *put_arguments(struct observe_field *next, const str
 	case SERVICE_CREATE_READER:
 	case SERVICE_SKIP:
 		return put(next, NUMBER("offset", command->offset), NONE);
-	case SERVICE_COMPRESS:
-		/* clang-format off */
-	SERVICE_FLAG_CASES
-		/* clang-format on */
-		return put(next, NUMBER("on", command->on), NONE);
 	/* clang-format off */
+	case SERVICE_COMPRESS: SERVICE_FLAG_CASES
+		return put(next, NUMBER("on", command->on), NONE);
 	case SERVICE_CREATE_LOG: case SERVICE_REMOVE_LOG: /* these have no arguments, and the rest has no event */
 	case SERVICE_END: case SERVICE_FIND_LOG: case SERVICE_FIND_READERS: case SERVICE_FIND_HOLDERS:
 	case SERVICE_FIND_FAILING: case SERVICE_FIND_WAITING: case SERVICE_FIND_LOCKS: case SERVICE_FENCE:
