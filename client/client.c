@@ -78,6 +78,8 @@ static void look_ready(struct client *client)
 		tell_ready(client, client->ready_error != 0 ? client->ready_error : -EHOSTUNREACH);
 	else if (client->roster.impatient && roster_absent(client))
 		tell_ready(client, -ECONNREFUSED);
+	else if (client->roster.impatient && !client->roster.accepts_stray && roster_is_stray(client))
+		tell_ready(client, -ESHUTDOWN);
 	else if (roster_refuses(client))
 		tell_ready(client, client->ready_error == -EPROTO ? -EPROTO : -EACCES);
 }

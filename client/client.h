@@ -63,6 +63,10 @@ struct client_options {
 	bool with_notes;         /* ask for client_reader_notes */
 	enum client_pace pace;
 	bool impatient; /* client_ready gives -ECONNREFUSED as soon as nothing listens at any address */
+	/* If there is only one server, and only a stray member answers there, use that. It refuses all changes but
+	 * SERVICE_OVERRIDE. Other clients go on to the next server or address, and if all are stray, client_ready gives
+	 * an impatient one -ESHUTDOWN. */
+	bool accepts_stray;
 	/* A call that is refused for a full disk or a cap is repeated until its deadline, as during an outage. */
 	bool waits_for_space;
 };

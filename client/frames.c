@@ -16,6 +16,11 @@ static struct exchange *exchange_of(nghttp2_session *session, int32_t stream)
 	return nghttp2_session_get_stream_user_data(session, stream);
 }
 
+static bool asks_stray(const struct server *server)
+{
+	return server->client->roster.accepts_stray && server_is_stray(server) && !server->is_astray;
+}
+
 static int on_header(nghttp2_session *session, const nghttp2_frame *frame, const uint8_t *name, size_t name_size,
                      const uint8_t *value, size_t value_size, uint8_t flags, void *arg)
 {
@@ -54,6 +59,10 @@ static int on_close(nghttp2_session *session, int32_t stream, uint32_t error, vo
 	server->refusal[0] = '\0';
 	if (exchange->outcome.error == -EAGAIN)
 		memcpy(server->refusal, exchange->outcome.message, sizeof server->refusal);
+	if (exchange->outcome.refusal == REFUSAL_MEMBER_STRAY && !asks_stray(server))
+		server_leave_stray(server);
+	else if (exchange->outcome.status == 0 && !asks_stray(server))
+		server->strays = 0;
 	exchange_closed(exchange, error);
 	return 0;
 }
@@ -143,7 +152,7 @@ int frames_submit(struct exchange *exchange, uint64_t timeout_ms)
 	const struct credentials *credentials = &server->client->credentials;
 	char timeout[24];
 	const char *const cluster = server->client->binding.cluster;
-	nghttp2_nv fields[10];
+	nghttp2_nv fields[11];
 	size_t count = 0;
 	fields[count++] = field(":method", "POST", 0);
 	fields[count++] = field(":scheme", credentials->tls != NULL ? "https" : "http", 0);
@@ -158,6 +167,8 @@ int frames_submit(struct exchange *exchange, uint64_t timeout_ms)
 	}
 	if (cluster[0] != '\0')
 		fields[count++] = field("clog-cluster", cluster, 0);
+	if (asks_stray(server))
+		fields[count++] = field("clog-stray", "true", 0);
 	if (credentials->token[0] != '\0')
 		fields[count++] = field("authorization", credentials->token, NGHTTP2_NV_FLAG_NO_INDEX);
 	if (server->client->traceparent[0] != '\0')

@@ -41,6 +41,7 @@
 #define CLIENT_TRY_MS 3000u         /* so long one server is waited for before another is asked */
 #define CLIENT_REFRESH_MS 2000u     /* so long a refresh waits for the leader's answer */
 #define CLIENT_REPLACED_MS 3000u    /* see binding.c */
+#define CLIENT_STRAY_TRIES 3u       /* connections that find a stray member before a server counts as that member */
 #define CLIENT_BACKOFF_MIN_MS 50u   /* before a server is connected to again, a random part more or less, */
 #define CLIENT_BACKOFF_MAX_MS 2000u /* doubled with each failure up to this */
 #define CLIENT_AGAIN_MIN_MS 10u     /* the same before a call is made again */
@@ -107,6 +108,9 @@ struct server {
 	uint64_t again_ms, wait_ms;
 	int error;    /* of the last connection that failed; 0: it did not */
 	bool refuses; /* it does not tell us the state, for who we say to be, or for how we speak */
+	bool is_astray;  /* this connection has reached a stray member */
+	unsigned strays; /* connections in a row that have */
+	size_t skipped;  /* addresses at the front of `resolved` that the next connection tries last */
 };
 
 /* -ENOMEM. */
@@ -117,6 +121,10 @@ void server_destroy(struct server *server);
 void server_connect(struct server *server);
 /* Replaces the connection, to show a new certificate. Calls that are under way get a moment to finish. */
 void server_renew(struct server *server);
+/* A stray member has refused a call. Gives the connection up, so that the next one may reach another member. */
+void server_leave_stray(struct server *server);
+/* Whether a stray member is all that answers at the server's addresses. */
+bool server_is_stray(const struct server *server);
 /* Whether calls can be made. */
 bool server_open(const struct server *server);
 /* Something is to be sent. */
@@ -131,6 +139,7 @@ struct roster {
 	bool local;     /* all seeds are: the other members are not looked for */
 	bool plaintext; /* the seeds were named with CLIENT_PLAINTEXT */
 	bool impatient; /* as in the options */
+	bool accepts_stray; /* likewise */
 	uint64_t serial;
 	char cluster[SERVICE_NAME_SIZE]; /* by the certificates; empty: not known yet */
 };
@@ -159,6 +168,8 @@ struct server *roster_find(struct client *client, uint64_t serial);
 bool roster_refuses(const struct client *client);
 /* Whether nothing listens at any of the addresses. */
 bool roster_absent(const struct client *client);
+/* Whether every server is a stray member. */
+bool roster_is_stray(const struct client *client);
 
 /* ---- task.c: a call that is made until it is answered ---- */
 

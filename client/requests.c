@@ -125,6 +125,8 @@ size_t requests_pack(struct service *service, const struct service_command *comm
 	case SERVICE_COMPRESS:
 	case SERVICE_IDS:
 		return pack_cluster(command, body);
+	case SERVICE_OVERRIDE: /* its request is empty */
+		return 0;
 	case SERVICE_CREATE_LOG:
 	case SERVICE_REMOVE_LOG:
 	case SERVICE_FIND_LOG:

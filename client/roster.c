@@ -98,6 +98,8 @@ int roster_init(struct client *client, const struct client_options *options, str
 	}
 	if (rc != 0)
 		roster_finish(client);
+	/* With several servers, a stray one would stand in for the real cluster whenever that is down. */
+	client->roster.accepts_stray = options->accepts_stray && client->roster.count == 1;
 	/* The first one to be asked is one by chance. */
 	client->roster.turn = (size_t)(client->dice >> 32);
 	return rc;
@@ -282,6 +284,14 @@ bool roster_absent(const struct client *client)
 {
 	for (size_t i = 0; i < client->roster.count; i++)
 		if (!client->roster.servers[i]->absent)
+			return false;
+	return true;
+}
+
+bool roster_is_stray(const struct client *client)
+{
+	for (size_t i = 0; i < client->roster.count; i++)
+		if (!server_is_stray(client->roster.servers[i]))
 			return false;
 	return true;
 }

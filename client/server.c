@@ -9,6 +9,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #define SLOW_RATE 100u /* bytes a millisecond: a large call has the time that it takes at this rate */
 #define RENEW_MS 500u  /* how long server_renew waits for answers; holds, jobs and locks outlast that */
@@ -28,7 +29,7 @@ static void drop(struct server *server, const struct clog_error *cause)
 	server->session = NULL;
 	server->channel = NULL;
 	server->state = SERVER_IDLE;
-	server->going = server->pinged = false;
+	server->going = server->pinged = server->is_astray = false;
 	server->renew_ms = 0;
 	server->refusal[0] = '\0';
 }
@@ -107,6 +108,8 @@ static void on_resolved(void *arg, int status, const struct resolved *resolved, 
 		return;
 	}
 	server->resolved = *resolved;
+	for (size_t i = 0; i < resolved->count; i++)
+		server->resolved.addresses[i] = resolved->addresses[(i + server->skipped) % resolved->count];
 	server->turn = 0;
 	dial(server);
 }
@@ -227,7 +230,8 @@ static void on_bytes(void *arg, const void *data, size_t size)
 	server->pinged = false;
 	server->heard = true;
 	/* It talks to us, so that its TLS has let us in. */
-	server->wait_ms = 0;
+	if (server->strays == 0)
+		server->wait_ms = 0;
 	server->error = 0;
 	const ssize_t taken = nghttp2_session_mem_recv(server->session, data, size);
 	if (taken < 0)
@@ -277,6 +281,21 @@ void server_renew(struct server *server)
 	server->renew_ms = client_now(server->client) + RENEW_MS;
 }
 
+/* A name may have several addresses, and a load balancer several members behind it. */
+void server_leave_stray(struct server *server)
+{
+	if (server->is_astray)
+		return;
+	server->is_astray = server->going = true;
+	server->strays++;
+	server->skipped += server->turn;
+}
+
+bool server_is_stray(const struct server *server)
+{
+	return server->strays >= (server->is_local ? 1 : MAX(CLIENT_STRAY_TRIES, server->resolved.count));
+}
+
 bool server_open(const struct server *server)
 {
 	return server->state == SERVER_OPEN && !server->going;
@@ -324,6 +343,8 @@ static void look(struct server *server, uint64_t now_ms)
 		server->pinged_ms = now_ms;
 	if (server->renew_ms != 0 && (!owes(server) || now_ms >= server->renew_ms)) {
 		drop(server, &(struct clog_error){-ECONNRESET, "the client's certificate has changed; reconnecting"});
+	} else if (server->is_astray && !owes(server)) {
+		fail_as(server, -ESHUTDOWN, REFUSAL_MEMBER_STRAY, NULL);
 	} else if (server->going && server->exchanges == NULL) {
 		fail(server, -ECONNRESET, "the server closed the connection");
 	} else if (server->pinged && now_ms >= server->pinged_ms + CLIENT_PONG_MS) {

@@ -136,11 +136,13 @@ static void give_on(struct cluster *cluster)
 	struct clog_error err;
 	if (cluster->failure != 0)
 		return;
+	if (service_is_stray(&cluster->service))
+		append_refuse_waiting(cluster);
 	if (!cluster_leads(cluster)) {
 		if (spacing_allows(cluster))
 			forward_send(cluster);
 	} else if (!writer_busy(cluster)) {
-		int rc = spacing_allows(cluster) ? append_propose(cluster, &err) : 0;
+		int rc = spacing_allows(cluster) && !stray_listens(cluster) ? append_propose(cluster, &err) : 0;
 		if (rc != 0)
 			cluster_fail(cluster, rc, err.text);
 		settle_propose(cluster);
@@ -297,8 +299,10 @@ int cluster_start_core(struct cluster *cluster, struct clog_error *err)
 int cluster_start(struct cluster *cluster, struct clog_error *err)
 {
 	cluster_note_voters(cluster);
+	int rc = stray_start(cluster, err);
 	/* With each start the vote's cell has a higher generation: a number for the messages of this life. */
-	int rc = cluster_save_vote(cluster, err);
+	if (rc == 0)
+		rc = cluster_save_vote(cluster, err);
 	if (rc == 0)
 		rc = birth_note(cluster->host->disk, cluster->data, cluster->vote.cell.generation, err);
 	if (rc != 0)

@@ -50,6 +50,22 @@ enum cluster_way {
 	CLUSTER_WAY_NONE, /* the member cannot be reached: what is sent to it is lost */
 };
 
+/* How a member stands in its own cluster, as it tells those that it greets. The values go over the network. */
+enum cluster_standing {
+	CLUSTER_UNSAID,  /* it is too old to say */
+	CLUSTER_OUTSIDE, /* it is still joining, is a spare, or was removed */
+	CLUSTER_LEADERLESS,
+	CLUSTER_LED, /* it knows a leader, and hears a majority */
+};
+
+/* An authenticated member's attempt to reach a member of its cluster at this one's address. */
+struct cluster_call {
+	uint64_t cluster;   /* the caller's; 0: it has none */
+	const char *caller; /* its name; empty for the members on the join list together */
+	const char *wanted; /* the name of the member that it wants; empty: it does not say */
+	enum cluster_standing standing;
+};
+
 /* What a member takes from the machine it runs on. Each call gets the host itself. */
 struct cluster_host {
 	struct log_disk *disk;
@@ -82,9 +98,9 @@ struct cluster_host {
 	/* Where another process listens that would be the same member, and was kept out; NULL where there was none lately. The
 	 * same of the pointer. */
 	const char *(*twin)(struct cluster_host *host, uint64_t member);
-	/* An enum service_condition: SERVICE_STRAY if this member is alone and most of its join list answers as one other
-	 * cluster; SERVICE_CHECKING until the first answers are in; else SERVICE_WELL. NULL: the host does not ask. */
-	unsigned (*stray)(struct cluster_host *host);
+	/* Whether a call from another cluster may still be on its way, because the host has not listened for long enough
+	 * (members/stray.h). NULL: nobody calls. */
+	bool (*listens)(struct cluster_host *host);
 	/* The bytes of memory that the process uses; 0: not known. NULL: the host does not measure them. */
 	uint64_t (*memory_size)(void);
 	/* A random number. */
@@ -153,6 +169,8 @@ void cluster_read_done(struct cluster *cluster, struct log_read *read);
 void cluster_receive(struct cluster *cluster, const struct message *message);
 /* More of a large message has come, but not all; it has no data yet. Heartbeats and answers wait behind it, so this counts as one. */
 void cluster_arriving(struct cluster *cluster, const struct message *message);
+/* A call has come, which may make this member stray (members/stray.h). It is borrowed. */
+void cluster_called(struct cluster *cluster, const struct cluster_call *call);
 /* More can be sent to the member. */
 void cluster_writable(struct cluster *cluster, uint64_t member);
 
@@ -347,6 +365,7 @@ struct cluster_network {
 	 * machine. A reference to the context is taken. */
 	const char *tls_folder;
 	struct tls_context *tls;
+	uint32_t listen_ms; /* how long a new folder listens for calls (members/stray.h); only tests give another than 0 */
 };
 /* Connects the member that was opened with this host to the others. After cluster_start. -EADDRINUSE and the like, -EINVAL
  * for an address that is none, -EACCES where others could reach it without certificates, or where these are for another

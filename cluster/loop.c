@@ -247,9 +247,9 @@ static const char *loop_twin(struct cluster_host *host, uint64_t member)
 	return of(host)->transport == NULL ? NULL : transport_twin(of(host)->transport, member);
 }
 
-static unsigned loop_stray(struct cluster_host *host)
+static bool loop_listens(struct cluster_host *host)
 {
-	return of(host)->transport == NULL ? SERVICE_WELL : transport_stray(of(host)->transport);
+	return of(host)->transport != NULL && transport_listens(of(host)->transport);
 }
 
 static enum cluster_way loop_way(struct cluster_host *host, uint64_t member, const char *address)
@@ -285,6 +285,7 @@ static void say_self(void *arg, struct wire_hello *hello)
 	hello->member = cluster->identity.id;
 	hello->needed_level = cluster->machine.logs.level;
 	hello->copy = probation_on(cluster);
+	hello->standing = stray_standing(cluster);
 	memcpy(hello->cluster_name, cluster->identity.cluster, sizeof hello->cluster_name);
 	memcpy(hello->name, cluster->identity.name, sizeof hello->name);
 }
@@ -302,6 +303,11 @@ static size_t say_lone_seeds(void *arg, const char *const **seeds)
 	return cluster_alone(cluster) ? cluster->members.seed_count : 0;
 }
 
+static void on_called(void *arg, const struct cluster_call *call)
+{
+	cluster_called(((struct cluster_loop *)arg)->host.cluster, call);
+}
+
 static void on_twin(void *arg, const struct wire_hello *welcome)
 {
 	struct cluster_loop *loop = arg;
@@ -316,6 +322,7 @@ static void on_twin(void *arg, const struct wire_hello *welcome)
 static const struct transport_ops transport_ops = {.self = say_self,
                                                    .members = say_members,
                                                    .lone_seeds = say_lone_seeds,
+                                                   .called = on_called,
                                                    .receive = on_message,
                                                    .arriving = on_arriving,
                                                    .writable = on_writable,
@@ -347,7 +354,8 @@ int cluster_loop_connect(struct cluster_loop *loop, const struct cluster_network
 	                                          .address = network->address,
 	                                          .rpc_address = network->rpc_address,
 	                                          .kafka_address = network->kafka_address,
-	                                          .tls = network->tls};
+	                                          .tls = network->tls,
+	                                          .listen_ms = network->listen_ms};
 	int rc = loop_check_certificates(&loop->host.cluster->identity, network, err);
 	if (rc == 0)
 		rc = transport_create(&loop->transport, loop->loop, &options, &transport_ops, loop, err);
@@ -454,7 +462,7 @@ int cluster_loop_create(struct cluster_loop **host, struct uv_loop_s *uv_loop,
 	                                   .rpc_address = loop_rpc_address,
 	                                   .kafka_address = loop_kafka_address,
 	                                   .twin = loop_twin,
-	                                   .stray = loop_stray,
+	                                   .listens = loop_listens,
 	                                   .memory_size = observe_memory_size,
 	                                   .fail = loop_fail,
 	                                   .random = loop_random};

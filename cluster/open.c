@@ -327,6 +327,8 @@ static int begin_without_vote(struct cluster *cluster, bool known, struct clog_e
 	                     joins ? "starting as a new member; if this one has run before, stop it and check --data"
 	                           : "creating a new, empty cluster; if you expected existing logs, stop clogd and "
 	                             "check --data and --join"));
+	/* Members that bootstrap together learn from each other that there is no cluster yet. */
+	cluster->vote.listens = !joins || (cluster->members.bootstrap && cluster->members.seed_count == 1);
 	return joins ? begin_empty(cluster, err) : found(cluster, err);
 }
 

@@ -99,6 +99,7 @@ static const struct periodic_work {
 	TIMER(has_others, cluster_retry_barrier),
 	TIMER(is_joining, bootstrap_look),
 	TIMER(is_joining, join_look),
+	TIMER(stray_listens, stray_look),
 	TIMER(probation_on, probation_look),
 	TIMER(has_others, members_look),
 	TIMER(may_stall, report_progress),

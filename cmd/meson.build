@@ -72,6 +72,7 @@ clog = executable('clog', help_texts, commit, 'report/clog_report.c', 'report/ma
   'backup/backup_kept.c', 'backup/backup_list.c', 'backup/backup_match.c',
   'commands/client_files.c', 'commands/clog.c', 'commands/clog_backup.c', 'commands/cert_notes.c', 'commands/clog_cert.c', 'commands/clog_cluster.c', 'commands/clog_member.c',
   'commands/clog_compression.c', 'commands/clog_ids.c',
+  'commands/clog_override.c',
   'commands/clog_raise.c', 'commands/clog_recover.c', 'commands/clog_restore.c', 'commands/clog_verify.c', 'backup/digest.c', 'backup/digest_text.c', 'commands/help.c',
   'tool/advice.c', 'tool/usage.c',
   include_directories: root, implicit_include_directories: false, install: true,

@@ -35,8 +35,9 @@ _clog_words() {
     transfer/*) words='--mount --server --tls --token-file --quiet' ;;
     compression/*) words='zstd none --server --tls --token-file --quiet' ;;
     ids/*) words='on off --server --tls --token-file --quiet' ;;
-    cluster/) words='init raise' ;;
+    cluster/) words='init raise override' ;;
     cluster/raise) words='--server --tls --token-file' ;;
+    cluster/override) words='--server --tls --token-file' ;;
     cluster/*) words='--cluster --portable --kafka --no-dashboard --level' ;;
     token/) words='create list revoke --server --tls --token-file' ;;
     token/*) words='--grant --ttl --out --json --server --tls --token-file --quiet' ;;

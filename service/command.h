@@ -90,6 +90,9 @@ enum service_command_kind {
 	 * offset replaces or removes. Pass the log's end from before the COMPACT_NOW, so that later writes do not
 	 * count. The result is in `check`. -ETXTBSY: a reader does, and `obstacle` names it. -EMEDIUMTYPE, -EIO. */
 	SERVICE_CHECK_COMPACTION,
+	/* Makes the stray member that gets it serve, and ignore the cluster that has stopped it. At any other member it
+	 * does nothing. -ENOSPC. */
+	SERVICE_OVERRIDE,
 	SERVICE_COMMAND_KINDS
 };
 
@@ -301,6 +304,7 @@ struct service_command {
 		uint64_t cluster_level; /* RAISE */
 		uint64_t cut;           /* COMPACT_NOW: the offset up to which the log will be compacted */
 		uint64_t check;         /* CHECK_COMPACTION: an enum service_check */
+		uint64_t other_cluster; /* OVERRIDE: the id of the cluster that is ignored now; 0: it was not stray */
 		uint64_t obstacle;      /* with -ETXTBSY, at a member: the id of the slowest reader */
 		uint64_t old_member;    /* with -EPROTONOSUPPORT: the id of the outdated or unreachable member */
 	};

@@ -249,6 +249,12 @@ void append_finish(struct cluster *cluster)
 	ids_reset(cluster);
 }
 
+void append_refuse_waiting(struct cluster *cluster)
+{
+	for (struct batch *batch; (batch = BATCH_FIRST(cluster, BATCH_WAITING)) != NULL;)
+		answer(cluster, batch, batch->exposed ? -ECONNABORTED : -ESHUTDOWN);
+}
+
 void append_fail(struct cluster *cluster)
 {
 	/* What was proposed or sent may be on disk, and be found by the next start: unknown. What waited is refused. */
@@ -257,8 +263,7 @@ void append_fail(struct cluster *cluster)
 	answer_all(cluster, BATCH_FORWARDED, -ECONNABORTED);
 	answer_all(cluster, BATCH_SETTLED, -ECONNABORTED);
 	echo_forget(cluster);
-	for (struct batch *batch; (batch = BATCH_FIRST(cluster, BATCH_WAITING)) != NULL;)
-		answer(cluster, batch, batch->exposed ? -ECONNABORTED : -ESHUTDOWN);
+	append_refuse_waiting(cluster);
 	assert(append_idle(cluster));
 }
 

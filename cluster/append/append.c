@@ -174,7 +174,7 @@ void append_init(struct cluster *cluster)
 int append_op(struct service *service, struct service_append *append, const struct service_batch *records)
 {
 	struct cluster *cluster = cluster_of(service);
-	if (!cluster->started || cluster->stopping || cluster->failure != 0)
+	if (!cluster->started || cluster->stopping || cluster->failure != 0 || service_is_stray(service))
 		return refused(-ESHUTDOWN);
 	if (cluster->members.removed)
 		return refused(join_refuse(cluster));

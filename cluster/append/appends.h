@@ -103,6 +103,8 @@ void append_expire(struct cluster *cluster);
 void append_abandon(struct cluster *cluster);
 /* Answers all batches, when the member has failed. */
 void append_fail(struct cluster *cluster);
+/* Answers the appends that wait to be proposed or sent, with -ESHUTDOWN unless an earlier try may take effect. */
+void append_refuse_waiting(struct cluster *cluster);
 bool append_idle(const struct cluster *cluster);
 /* Frees all batches, without answers. */
 void append_finish(struct cluster *cluster);

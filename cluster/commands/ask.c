@@ -14,6 +14,13 @@ void ask_init(struct cluster *cluster)
 	                                                 -EAGAIN, POOL_SIZES(COMMANDS_MAX)};
 }
 
+/* A backup needs the commands that only read. A fence is one, but promises that a lock is held. */
+static bool is_open_to_stray(const struct service_command *command)
+{
+	return command->kind == SERVICE_OVERRIDE ||
+	       (service_command_row(command->kind)->read_only && command->kind != SERVICE_FENCE);
+}
+
 int ask_op(struct service *service, struct service_command *command)
 {
 	struct cluster *cluster = (struct cluster *)service;
@@ -21,6 +28,8 @@ int ask_op(struct service *service, struct service_command *command)
 		return -ESHUTDOWN;
 	if (cluster->members.removed)
 		return join_refuse(cluster);
+	if (service_is_stray(service) && !is_open_to_stray(command))
+		return -ESHUTDOWN;
 	if (!pool_allows(&cluster->requests.pool, &command->user, 1))
 		return pool_refuse(&cluster->requests.pool, &command->user);
 	if (command->log != SERVICE_DEFAULT_LOG && !service_command_row(command->kind)->read_only &&
@@ -205,7 +214,7 @@ static void send_commands(struct cluster *cluster)
 	for (struct service_command *command = cluster->requests.commands; command; command = command->transit.next) {
 		struct service_transit *transit = &command->transit;
 		const bool again = transit->state == COMMAND_OVERDUE;
-		if (transit->state != COMMAND_UNSENT && !again)
+		if ((transit->state != COMMAND_UNSENT && !again) || command->kind == SERVICE_OVERRIDE)
 			continue;
 		/* A break is sent only once. A leader that is not ready refuses it, or drops it in version 0.6.0. */
 		if (command->kind == SERVICE_BREAK_LOCKS && !here && queues_await_leader(cluster))
@@ -227,8 +236,28 @@ static void send_commands(struct cluster *cluster)
 	}
 }
 
+/* An override concerns only this member, and needs no leader. */
+static void answer_overrides(struct cluster *cluster)
+{
+	for (struct service_command *command = cluster->requests.commands; command != NULL;) {
+		if (command->kind != SERVICE_OVERRIDE) {
+			command = command->transit.next;
+			continue;
+		}
+		uint64_t other;
+		const int rc = stray_override(cluster, &other);
+		if (cluster->failure != 0)
+			return;
+		answer(cluster, command, rc, other);
+		command = cluster->requests.commands;
+	}
+}
+
 void ask_advance(struct cluster *cluster)
 {
+	answer_overrides(cluster);
+	if (cluster->failure != 0)
+		return;
 	promise_keep(cluster);
 	survey_advance(cluster);
 	answer_applied(cluster);

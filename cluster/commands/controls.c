@@ -112,6 +112,7 @@ struct control command_control(const struct service_command *command)
 	case SERVICE_TRANSFER:
 	case SERVICE_COMMIT:
 	case SERVICE_ROSTERS:
+	case SERVICE_OVERRIDE:
 	case SERVICE_COMMAND_KINDS:
 		break;
 	}

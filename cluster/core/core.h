@@ -70,6 +70,8 @@ bool cluster_drains(const struct cluster *cluster);
 int cluster_save_vote(struct cluster *cluster, struct clog_error *err);
 /* Sets the probation flag in cluster->vote, and raises its generation to at least the given one. Does not save it. */
 void cluster_set_probation(struct cluster *cluster, bool on, uint64_t generation);
+/* Sets the flag `listens` in cluster->vote. Does not save it. */
+void cluster_set_listening(struct cluster *cluster, bool on);
 /* Sets the number that tells this run of the member from earlier ones, in messages and request numbers. */
 void cluster_set_start(struct cluster *cluster, uint64_t start);
 /* Fails the member for good: tells the host, and answers all waiting callers. Only the first call counts. */

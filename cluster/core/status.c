@@ -99,6 +99,11 @@ void cluster_set_probation(struct cluster *cluster, bool on, uint64_t generation
 		cluster->vote.cell.generation = generation;
 }
 
+void cluster_set_listening(struct cluster *cluster, bool on)
+{
+	cluster->vote.listens = on;
+}
+
 void cluster_set_start(struct cluster *cluster, uint64_t start)
 {
 	cluster->start = start;

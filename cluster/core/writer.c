@@ -43,7 +43,8 @@ static bool save_vote(struct cluster *cluster)
 {
 	struct writer *writer = &cluster->writer;
 	struct log_job *job;
-	if (writer_vote_saved(cluster) && writer->saved.probation == cluster->vote.probation && !writer->vote_damaged)
+	if (writer_vote_saved(cluster) && writer->saved.probation == cluster->vote.probation &&
+	    writer->saved.listens == cluster->vote.listens && !writer->vote_damaged)
 		return false;
 	if (vote_save_begin(&cluster->vote, cluster->host->disk, cluster->data, &job) != 0) {
 		cluster_fail(cluster, -ENOMEM, "out of memory while saving the Raft vote");

@@ -21,7 +21,7 @@ struct vote_value {
 	uint64_t flags;
 };
 
-enum { HAS_LOG = 1, ON_PROBATION = 2, OTHERS_VOTE = 4 };
+enum { HAS_LOG = 1, ON_PROBATION = 2, OTHERS_VOTE = 4, LISTENS = 8 };
 
 static bool is_full(int rc)
 {
@@ -119,6 +119,7 @@ static int read_vote(struct vote *vote, struct log_disk *disk, const char *data,
 	vote->has_log = (le64toh(value.flags) & HAS_LOG) != 0;
 	vote->probation = (le64toh(value.flags) & ON_PROBATION) != 0;
 	vote->others_vote = (le64toh(value.flags) & OTHERS_VOTE) != 0;
+	vote->listens = (le64toh(value.flags) & LISTENS) != 0;
 	return 0;
 }
 
@@ -149,7 +150,7 @@ int vote_peek(struct vote *vote, struct log_disk *disk, const char *data, struct
 static struct vote_value encode_vote(const struct vote *vote)
 {
 	const uint64_t flags = (vote->has_log ? HAS_LOG : 0) | (vote->probation ? ON_PROBATION : 0) |
-	                       (vote->others_vote ? OTHERS_VOTE : 0);
+	                       (vote->others_vote ? OTHERS_VOTE : 0) | (vote->listens ? LISTENS : 0);
 	return (struct vote_value){.term = htole64(vote->term), .vote = htole64(vote->vote), .flags = htole64(flags)};
 }
 

@@ -36,6 +36,7 @@ struct vote {
 	bool has_log;  /* it has had entries: an empty log is a lost one */
 	bool probation; /* it may have forgotten entries and votes (probation.h) */
 	bool others_vote; /* by the last configuration that it has had on its disk, it is not the only voter */
+	bool listens;     /* it must listen for a call from another cluster before it serves (members/stray.h) */
 	bool rebuilt;   /* only in memory: vote_open could not read the file */
 };
 

@@ -308,7 +308,7 @@ int cluster_recovery_finish(struct cluster_recovery *recovery, uint64_t time_ns,
 		return rc;
 	vote->term = header.term;
 	vote->vote = 0;
-	vote->has_log = true;
+	vote->has_log = vote->listens = true;
 	vote->probation = vote->others_vote = false;
 	return vote_save(vote, recovery->disk, recovery->data, err);
 }

@@ -277,7 +277,7 @@ int cluster_restore_finish(struct cluster_restore *restore, struct clog_error *e
 {
 	struct log_tail tail;
 	log_tail(restore->log, &tail);
-	struct vote vote = {.term = tail.term, .has_log = true};
+	struct vote vote = {.term = tail.term, .has_log = true, .listens = true};
 	int rc = catalog_level(&restore->machine.logs) >= SERVICE_JOBS_LEVEL ? declare_level(restore, &tail, err) : 0;
 	if (rc == 0)
 		rc = vote_save(&vote, restore->disk, restore->data, err);

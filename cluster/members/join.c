@@ -247,6 +247,10 @@ bool join_result(struct cluster *cluster, const struct message_result *result)
 		tell_refusal(cluster, result->status,
 		             "the cluster already has the maximum number of members; check --join, or remove one that "
 		             "is no longer needed");
+	else if (result->status == -ESHUTDOWN)
+		tell_refusal(cluster, result->status,
+		             "a member in --join is stray, and admits nobody; read its health, or add another member's "
+		             "address to --join");
 	return true;
 }
 

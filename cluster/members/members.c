@@ -68,10 +68,6 @@ void members_state(const struct cluster *cluster, struct service_state *state)
 	                                .settings_entry = settings_entry(cluster->settings),
 	                                .failure = cluster->failure,
 	                                .clock_ahead_s = cluster->clock.ahead_s};
-	const enum service_condition stray = cluster->host->stray != NULL ? cluster->host->stray(cluster->host)
-	                                                                  : SERVICE_WELL;
-	if (stray == SERVICE_STRAY || state->condition == SERVICE_WELL)
-		state->condition = stray;
 	if (cluster->members.awaited[0] != '\0' && cluster->machine.members.count == 0)
 		state->awaited = cluster->members.awaited;
 	if (cluster->members.presence.queue_fault[0] != '\0')
@@ -331,6 +327,11 @@ int member_join(struct cluster *cluster, const struct message *message, uint64_t
 	if (configuration_decode(message->data, message->size, fresh, &count) != 0 || count != 1 ||
 	    fresh[0].id != message->from)
 		return -EINVAL;
+	/* With a second member, no call could stop this cluster. */
+	if (service_is_stray(&cluster->service) && message->from != cluster->identity.id)
+		return -ESHUTDOWN;
+	if (stray_listens(cluster) && message->from != cluster->identity.id)
+		return VERDICT_IGNORE;
 	/* It was greeted before the level was raised. */
 	if (message->level < cluster->machine.logs.level && message->from != cluster->identity.id)
 		return -EPROTONOSUPPORT;

@@ -5,7 +5,8 @@
  *   progress.c   detects hung disks and members that fall behind (progress.h)
  *   probation.c  restricts a member whose data may be an old copy (probation.h); ballot.c counts its votes
  *   broker.c     moves the leadership to a member that serves Kafka (broker.h)
- *   twin.c       detects another process that claims to be this member (twin.h) */
+ *   twin.c       detects another process that claims to be this member (twin.h)
+ *   stray.c      stops a cluster of one that another cluster counts as its member (stray.h) */
 #ifndef CLOG_CLUSTER_MEMBERS_MEMBERS_H
 #define CLOG_CLUSTER_MEMBERS_MEMBERS_H
 
@@ -13,6 +14,7 @@
 #include "cluster/members/broker.h"
 #include "cluster/members/probation.h"
 #include "cluster/members/progress.h"
+#include "cluster/members/stray.h"
 #include "cluster/members/twin.h"
 
 #define JOIN_MS 500u         /* between two requests to join the cluster */
@@ -53,6 +55,7 @@ struct members {
 	struct probation probation;
 	struct ballot ballot;
 	struct twin_seen twin;
+	struct stray stray;
 	struct presence presence;
 	struct progress progress;
 	struct broker_heir broker;

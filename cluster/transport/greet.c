@@ -15,6 +15,8 @@
  *    copy of the data folder gives way to one that does not. The refusal names a duplicate only once the other process
  *    is known to live (challenge.c).
  *
+ * A Hello that passes 3 and wants a certain member is a *call*, which may make this one stray (members/stray.h).
+ *
  * An unknown member with a valid certificate passes, since it may want to join. The dialling member checks the Welcome
  * likewise (link.c). A new connection of a member replaces its earlier one of the same kind. */
 #include "cluster/transport/transport_state.h"
@@ -95,6 +97,9 @@ static bool is_refused(struct guest *guest, const struct wire_hello *hello, cons
 	struct transport *transport = guest->transport;
 	if (!transport_trusts(transport, guest->channel, hello->name, sentence))
 		return true;
+	if (hello->wanted != 0)
+		transport->ops->called(transport->arg, &(struct cluster_call){hello->cluster, hello->name,
+		                                                              hello->wanted_name, hello->standing});
 	if (strcmp(hello->cluster_name, self->cluster_name) != 0) {
 		snprintf(sentence, WIRE_REFUSAL_SIZE,
 		         "member '%s' belongs to cluster '%s', but '%s' belongs to cluster '%s'", hello->name,

@@ -161,6 +161,14 @@ static void on_opened(void *arg)
 	link->at_ms = transport_now(link->transport) + TRANSPORT_GREET_MS;
 	transport_self(link->transport, &hello);
 	hello.wanted = link->member;
+	struct service_member members[SERVICE_MEMBERS_MAX];
+	const size_t count = link->transport->ops->members(link->transport->arg, members, SERVICE_MEMBERS_MAX);
+	for (size_t i = 0; i < count && i < SERVICE_MEMBERS_MAX; i++)
+		if (members[i].id == link->member)
+			memcpy(hello.wanted_name, members[i].name, sizeof hello.wanted_name);
+	/* A link outlasts its member's removal for a while, and must not claim that member's address. */
+	if (link->member != 0 && hello.wanted_name[0] == '\0')
+		hello.standing = CLUSTER_OUTSIDE;
 	channel_write(link->channel, head, wire_encode_hello(&hello, head));
 }
 

@@ -1,55 +1,58 @@
-/* stray: detects that a cluster's only member should be in another cluster, as when it was restored while the others
- * still run.
+/* stray: the transport's part in finding out whether a cluster of one belongs to another (members/stray.h).
  *
- * Such a member greets all addresses of its join list every STRAY_ROUND_MS. Every answer names its cluster, even a
- * refusal. The member is *stray* while more than half of the list answers as one other cluster. An address counts once,
- * or once for each member that answers at it. Members of larger clusters do not ask, so a stray cannot affect them.
- * At its start the member's health is "catching_up" until the answers are in, for STRAY_FIRST_MS at most. */
+ * It measures how long the member has listened for calls. And since a cluster does not call a member that it has
+ * removed, a cluster of one also greets all addresses of its join list every STRAY_ROUND_MS. Every answer names its
+ * cluster, even a refusal. If more than half of the list answers as one other cluster, and that has a leader, this
+ * counts as a call. An address counts once, or once for each member that answers at it. */
 #include "cluster/transport/transport_state.h"
-
-#include "base/observe/observe.h"
 
 #include <string.h>
 
+/* ---- The join list ---- */
+
 void stray_answer(struct link *link, const struct wire_hello *welcome)
 {
-	struct stray *const stray = &link->transport->stray;
-	for (size_t i = 0; i < stray->answer_count; i++) {
-		if (stray->answers[i].member != welcome->member)
+	struct stray_round *const round = &link->transport->round;
+	for (size_t i = 0; i < round->answer_count; i++) {
+		if (round->answers[i].member != welcome->member)
 			continue;
-		stray->places -= link->answers++ == 0; /* this address is an alias of a member that has answered */
+		round->places -= link->answers++ == 0; /* this address is an alias of a member that has answered */
 		return;
 	}
-	if (stray->answer_count == STRAY_ANSWERS_MAX)
+	if (round->answer_count == STRAY_ANSWERS_MAX)
 		return;
-	stray->answers[stray->answer_count++] = (struct stray_answer){welcome->member, welcome->cluster};
-	stray->places += link->answers++ > 0;
+	round->answers[round->answer_count++] = (struct stray_answer){welcome->member, welcome->cluster,
+	                                                              welcome->standing};
+	round->places += link->answers++ > 0;
 }
 
-/* The id of a cluster other than `own` to which most of the join list belongs, or 0. */
-static uint64_t find_majority(const struct stray *stray, uint64_t own)
+/* Whether most of the join list belongs to this cluster, and it has a leader. Older members do not say that, so two
+ * of them count as one. */
+static bool is_led_majority(const struct stray_round *round, uint64_t cluster)
 {
-	for (size_t i = 0; i < stray->answer_count; i++) {
-		const uint64_t cluster = stray->answers[i].cluster;
-		size_t votes = 0;
-		for (size_t j = 0; j < stray->answer_count; j++)
-			votes += stray->answers[j].cluster == cluster;
-		if (cluster != 0 && cluster != own && 2 * votes > stray->places)
-			return cluster;
+	size_t votes = 0, unsaid = 0;
+	bool is_led = false;
+	for (const struct stray_answer *answer = round->answers; answer < round->answers + round->answer_count;
+	     answer++) {
+		if (answer->cluster != cluster)
+			continue;
+		votes++;
+		unsaid += answer->standing == CLUSTER_UNSAID;
+		is_led = is_led || answer->standing == CLUSTER_LED;
 	}
-	return 0;
+	return 2 * votes > round->places && (is_led || unsaid > 1);
 }
 
 static void judge(struct transport *transport)
 {
-	struct stray *const stray = &transport->stray;
-	struct wire_hello self;
-	transport_self(transport, &self);
-	const uint64_t other = find_majority(stray, self.cluster);
-	if (other != 0 && stray->condition != SERVICE_STRAY)
-		observe_event(OBSERVE_ERROR, "stray_member", OBSERVE_NUMBER("cluster", self.cluster),
-		              OBSERVE_NUMBER("other", other));
-	stray->condition = other != 0 ? SERVICE_STRAY : SERVICE_WELL;
+	const struct stray_round *const round = &transport->round;
+	for (size_t i = 0; i < round->answer_count; i++) {
+		const uint64_t cluster = round->answers[i].cluster;
+		if (is_led_majority(round, cluster)) {
+			transport->ops->called(transport->arg, &(struct cluster_call){cluster, "", "", CLUSTER_LED});
+			return;
+		}
+	}
 }
 
 static bool awaits_answers(const struct transport *transport)
@@ -60,32 +63,53 @@ static bool awaits_answers(const struct transport *transport)
 	return false;
 }
 
-void stray_tick(struct transport *transport, uint64_t now_ms)
+static void ask_join_list(struct transport *transport, uint64_t now_ms)
 {
-	struct stray *const stray = &transport->stray;
+	struct stray_round *const round = &transport->round;
 	const char *const *seeds = NULL;
 	const size_t count = transport->ops->lone_seeds(transport->arg, &seeds);
 	if (count == 0) {
-		*stray = (struct stray){.condition = SERVICE_WELL};
+		round->begun_ms = round->answer_count = 0;
 		links_stop_asking(transport);
 		return;
 	}
 	const bool awaits = awaits_answers(transport);
-	/* An address that does not answer must not keep a member from becoming ready. */
-	const bool is_overdue = stray->condition == SERVICE_CHECKING && now_ms >= stray->round_ms + STRAY_FIRST_MS;
-	if (stray->round_ms != 0 && (!awaits || is_overdue))
+	if (!awaits || now_ms >= round->begun_ms + STRAY_PATIENCE_MS)
 		judge(transport);
-	if (awaits || (stray->round_ms != 0 && now_ms < stray->round_ms + STRAY_ROUND_MS))
+	if (awaits || (round->begun_ms != 0 && now_ms < round->begun_ms + STRAY_ROUND_MS))
 		return;
 	links_stop_asking(transport);
-	*stray = (struct stray){.condition = stray->condition, .round_ms = now_ms, .places = count};
+	*round = (struct stray_round){.begun_ms = now_ms, .places = count};
 	for (size_t i = 0; i < count; i++)
 		if (strcmp(seeds[i], transport->address) != 0)
 			link_ask(transport, seeds[i]);
 }
 
-enum service_condition transport_stray(const struct transport *transport)
+/* ---- Listening ---- */
+
+/* Counts from the first tick, because the loop answers no call while the member starts. A caller that is in its
+ * handshake when the time is over is waited for, but strangers cannot prolong that for ever. */
+static void listen_for_calls(struct transport *transport, uint64_t now_ms)
 {
-	const char *const *seeds = NULL;
-	return transport->ops->lone_seeds(transport->arg, &seeds) > 0 ? transport->stray.condition : SERVICE_WELL;
+	if (transport->first_tick_ms == 0)
+		transport->first_tick_ms = transport->deaf_ms = now_ms;
+	if (transport->nameless && now_ms < transport->first_tick_ms + STRAY_NAMELESS_MS)
+		transport->deaf_ms = now_ms;
+	const uint64_t end_ms = transport->deaf_ms + transport->listen_for_ms;
+	bool is_greeted = false;
+	for (const struct guest *guest = transport->guests; guest != NULL; guest = guest->next)
+		is_greeted = is_greeted || (guest->member == 0 && !guest->leaving);
+	transport->has_listened = now_ms >= end_ms + (is_greeted ? TRANSPORT_CONNECT_MS : 0);
+}
+
+void stray_tick(struct transport *transport, uint64_t now_ms)
+{
+	ask_join_list(transport, now_ms);
+	if (!transport->has_listened)
+		listen_for_calls(transport, now_ms);
+}
+
+bool transport_listens(const struct transport *transport)
+{
+	return !transport->has_listened;
 }

@@ -173,7 +173,7 @@ int transport_create(struct transport **made, struct uv_loop_s *loop, const stru
 		return clog_error_set(err, -ENOMEM, "out of memory");
 	transport->ops = ops;
 	transport->arg = arg;
-	transport->stray.condition = SERVICE_CHECKING;
+	transport->listen_for_ms = options->listen_ms != 0 ? options->listen_ms : TRANSPORT_LISTEN_MS;
 	uv_random(NULL, NULL, &transport->run, sizeof transport->run, 0, NULL);
 	snprintf(transport->rpc_address, sizeof transport->rpc_address, "%s",
 	         options->rpc_address != NULL ? options->rpc_address : "");

@@ -4,7 +4,7 @@
  *
  *   transport.c  its life, and certificates      link.c    connections that were dialled
  *   notice.c     events, no more than are useful greet.c   connections that came, and who may stay
- *   listen.c     where it listens               stray.c   whether the join list is another cluster
+ *   listen.c     where it listens               stray.c   looks out for the cluster that this member belongs to
  *   report.c     tells the others of mounts that cannot lock for the cluster
  *   challenge.c  whether two processes that connect as one member are both alive */
 #ifndef CLOG_CLUSTER_TRANSPORT_TRANSPORT_H
@@ -25,6 +25,9 @@ struct transport;
 #define TRANSPORT_SILENCE_MS 3000u     /* without an acknowledgement of sent bytes the other side is gone */
 #define TRANSPORT_BACKOFF_MIN_MS 50u   /* the first delay before dialling again, times a random 0.5 to 1.5 */
 #define TRANSPORT_BACKOFF_MAX_MS 1000u /* the delay doubles with each failure, up to this */
+/* A member that dials without end gets through within this time. It may just have lost an attempt to a machine that
+ * was down, and then pause for the longest time. The rest is for two ticks and the handshake. */
+#define TRANSPORT_LISTEN_MS (TRANSPORT_CONNECT_MS + TRANSPORT_BACKOFF_MAX_MS * 3 / 2 + 200u)
 #define TRANSPORT_IDLE_MS 60000u       /* a link that nothing was sent on for that long is closed */
 #define TRANSPORT_SEED_IDLE_MS 5000u   /* the same of one to an address that was asked to join at */
 #define TRANSPORT_EARLY_SIZE_MAX (64u << 10)   /* bytes that wait until a link is open */
@@ -39,6 +42,8 @@ struct transport_ops {
 	size_t (*members)(void *arg, struct service_member *members, size_t capacity);
 	/* Gives the join list if this member is the only one in its cluster, and returns its length; else 0. */
 	size_t (*lone_seeds)(void *arg, const char *const **seeds);
+	/* As cluster_called. */
+	void (*called)(void *arg, const struct cluster_call *call);
 	/* A message has come from a member that may send it. Borrowed for the call. */
 	void (*receive)(void *arg, const struct message *message);
 	/* Another TRANSPORT_PART_SIZE bytes of one have come. It has no data yet. */
@@ -57,6 +62,7 @@ struct transport_options {
 	const char *rpc_address; /* HOST:PORT where it serves gRPC; NULL: it does not */
 	const char *kafka_address; /* the same for Kafka */
 	struct tls_context *tls; /* NULL: none, and then both sides must be on this machine */
+	uint32_t listen_ms;      /* replaces TRANSPORT_LISTEN_MS in tests, unless it is 0 */
 	const char *servers; /* of names, for tests; NULL: the system's */
 };
 
@@ -83,7 +89,7 @@ const char *transport_kafka_address(const struct transport *transport, uint64_t 
 const char *transport_twin(const struct transport *transport, uint64_t member);
 
 /* As in struct cluster_host. */
-enum service_condition transport_stray(const struct transport *transport);
+bool transport_listens(const struct transport *transport);
 
 /* As in struct cluster_host. An address may also be dns:NAME:PORT. A member that is connected is reached where it says that
  * it listens: it may have moved. */

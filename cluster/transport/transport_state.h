@@ -90,16 +90,17 @@ struct twin {
 };
 
 #define STRAY_ROUND_MS 2000U
-#define STRAY_FIRST_MS 1000U /* for which the first answers are awaited before the member is ready */
+#define STRAY_PATIENCE_MS 1000U /* after which a round is judged without the answers that are missing */
+#define STRAY_NAMELESS_MS 5000U /* for which a listener whose name does not resolve prolongs the listening */
 #define STRAY_ANSWERS_MAX 64U
 
 /* A round of questions to the join list. */
-struct stray {
-	enum service_condition condition; /* SERVICE_CHECKING at first, then SERVICE_STRAY or SERVICE_WELL */
-	uint64_t round_ms;                /* when the round began; 0: none has */
-	size_t places;                    /* how many members the list stands for */
+struct stray_round {
+	uint64_t begun_ms; /* 0: none has begun */
+	size_t places;     /* how many members the list stands for */
 	struct stray_answer {
 		uint64_t member, cluster;
+		enum cluster_standing standing;
 	} answers[STRAY_ANSWERS_MAX];
 	size_t answer_count;
 };
@@ -133,7 +134,11 @@ struct transport {
 	uint64_t run; /* of this process */
 	struct twin twins[SERVICE_MEMBERS_MAX];
 	struct runs runs;
-	struct stray stray;
+	struct stray_round round;
+	uint32_t listen_for_ms; /* how long it listens for calls */
+	uint64_t first_tick_ms; /* 0: there was none yet */
+	uint64_t deaf_ms;       /* the last tick before which no call could be heard */
+	bool has_listened;
 	struct notice notices[NOTICES_MAX];
 	unsigned open_handles; /* whose close callback has not run */
 };

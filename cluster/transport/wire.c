@@ -67,6 +67,11 @@ size_t wire_encode_hello(const struct wire_hello *hello, unsigned char head[WIRE
 	body.answers = hello->answers;
 	body.level = hello->level;
 	body.release = (char *)hello->release;
+	body.standing = hello->standing;
+	body.wanted_name = (char *)hello->wanted_name;
+	/* Three addresses of nearly the greatest length leave no room for it. */
+	if (peer__hello__get_packed_size(&body) > WIRE_HEAD_SIZE_MAX - 8)
+		body.wanted_name = (char *)"";
 	return pack(&body.base, 0, head);
 }
 
@@ -82,6 +87,7 @@ size_t wire_encode_welcome(const struct wire_hello *welcome, unsigned char head[
 	body.twin = (char *)welcome->twin;
 	body.takes_reports = welcome->takes_reports;
 	body.contested = welcome->contested;
+	body.standing = welcome->standing;
 	return pack(&body.base, 0, head);
 }
 
@@ -96,6 +102,11 @@ static bool take_text(char *to, size_t capacity, const char *from)
 			return false;
 	memcpy(to, from, size + 1);
 	return true;
+}
+
+static enum cluster_standing standing_of(uint32_t number)
+{
+	return number <= CLUSTER_LED ? (enum cluster_standing)number : CLUSTER_UNSAID;
 }
 
 int wire_decode_hello(const void *header, size_t size, struct wire_hello *hello)
@@ -115,12 +126,14 @@ int wire_decode_hello(const void *header, size_t size, struct wire_hello *hello)
 	hello->copy = body->copy;
 	hello->answers = body->answers;
 	hello->level = body->level;
+	hello->standing = standing_of(body->standing);
 	service_version_copy(hello->release, body->release);
 	bool right = take_text(hello->cluster_name, sizeof hello->cluster_name, body->cluster_name) &&
 	             take_text(hello->name, sizeof hello->name, body->name) &&
 	             take_text(hello->address, sizeof hello->address, body->address) &&
 	             take_text(hello->rpc_address, sizeof hello->rpc_address, body->rpc_address) &&
 	             take_text(hello->kafka_address, sizeof hello->kafka_address, body->kafka_address) &&
+	             take_text(hello->wanted_name, sizeof hello->wanted_name, body->wanted_name) &&
 	             identity_name_ok(hello->name) && identity_name_ok(hello->cluster_name) && hello->member != 0 &&
 	             hello->member >> 48 == 0;
 	return right ? 0 : -EBADMSG;
@@ -141,6 +154,7 @@ int wire_decode_welcome(const void *header, size_t size, struct wire_hello *welc
 	welcome->member = body->member;
 	welcome->takes_reports = body->takes_reports;
 	welcome->contested = body->contested;
+	welcome->standing = standing_of(body->standing);
 	bool right = take_text(welcome->cluster_name, sizeof welcome->cluster_name, body->cluster_name) &&
 	             take_text(welcome->name, sizeof welcome->name, body->name);
 	if (welcome->refused[0] == '\0')

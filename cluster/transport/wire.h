@@ -4,6 +4,7 @@
 #ifndef CLOG_CLUSTER_TRANSPORT_WIRE_H
 #define CLOG_CLUSTER_TRANSPORT_WIRE_H
 
+#include "cluster/cluster.h"
 #include "cluster/machine/catalog.h"
 #include "cluster/message.h"
 #include "service/service.h"
@@ -25,6 +26,8 @@ struct wire_hello {
 	char rpc_address[SERVICE_ADDRESS_SIZE]; /* of a hello: where it serves gRPC; empty: it does not */
 	char kafka_address[SERVICE_ADDRESS_SIZE]; /* the same for Kafka */
 	uint64_t wanted;                        /* of a hello: whom it wants to speak to; 0: whoever is there */
+	char wanted_name[SERVICE_NAME_SIZE];    /* of a hello: the name of that member; empty: it does not say */
+	enum cluster_standing standing;
 	uint64_t run; /* of a hello: random, drawn when the process started; 0: it does not say */
 	bool copy;    /* of a hello: the sender runs on a copy of its data folder */
 	bool answers; /* of a hello: the sender answers challenges */

@@ -47,8 +47,7 @@ static int dispatch(const struct command *command, struct target *target, int ar
 	/* An alias may put the options in front of every command. */
 	const bool about = strcmp(command->name, "help") == 0 || strcmp(command->name, "version") == 0;
 	clog_command = about ? "" : command->name;
-	const bool local = command->local &&
-	                   (command->except == NULL || argc < 2 || strcmp(argv[1], command->except) != 0);
+	const bool local = help_is_local(command, argc > 1 ? argv[1] : "");
 	if (target->told && local && !about)
 		return clog_refuse_as(
 			err, REFUSAL_USAGE_OF_WORD,

@@ -125,6 +125,9 @@ static int run(struct copy *copy)
 	struct backup_fetch *const fetch = &copy->fetch;
 	struct service_state state;
 	service_state(fetch->remote->service, &state);
+	if (state.condition == SERVICE_STRAY)
+		fprintf(stderr, "clog: the member is stray, so this backup has only its own records, and none that the "
+		                "other cluster has taken since\n");
 	fetch->backup.state.compresses = state.compresses;
 	fetch->backup.carries_blocks = state.level >= BACKUP_BLOCKS_LEVEL;
 	fetch->last_entry = UINT64_MAX;
@@ -146,7 +149,8 @@ static int open_remote(struct copy *copy, const struct target *target)
 	struct remote *const remote = copy->fetch.remote;
 	struct target watching = *target;
 	struct clog_error *const err = copy->fetch.err;
-	const int status = remote_open(remote, target, 1, err);
+	watching.accepts_stray = true;
+	const int status = remote_open(remote, &watching, 1, err);
 	if (status != CLOG_OK || remote_list(remote, err) == CLOG_OK)
 		return status;
 	remote_close(remote);

@@ -314,6 +314,8 @@ int clog_cluster(const struct target *target, int argc, char *argv[], struct clo
 {
 	if (argc > 1 && strcmp(argv[1], "raise") == 0)
 		return clog_raise(target, argc - 1, argv + 1, err);
+	if (argc > 1 && strcmp(argv[1], "override") == 0)
+		return clog_override(target, argc - 1, argv + 1, err);
 	/* A member without certificates also names its cluster "clog", so it can be one of the founders. */
 	struct plan plan = {.cluster = "clog", .dashboard = true};
 	const int status = take_words(&plan, argc, argv, err);

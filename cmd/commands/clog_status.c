@@ -274,7 +274,7 @@ int clog_status(const struct target *target, int argc, char *argv[], struct clog
 		if (found != OPTION_STATUS_JSON)
 			return clog_refuse_option(found, argv, err);
 	struct target named = *target;
-	named.with_mounts = named.with_notes = true;
+	named.with_mounts = named.with_notes = named.accepts_stray = true;
 	struct remote remote;
 	int status = target_take_log(&named, argc - optind, argv + optind, err);
 	if (status != CLOG_OK)

@@ -37,9 +37,17 @@ static const struct command commands[COMMAND_COUNT] = {
 #define COMMAND(id, word, function, place, log_use, ...)                                                               \
 	[COMMAND_##id].name = (word), [COMMAND_##id].run = (function), [COMMAND_##id].local = (place) == LOCAL,        \
 	[COMMAND_##id].logs = COMMAND_##log_use,
-#define SUBCOMMAND(command, id, word) [COMMAND_##command].except = (word),
 #include "cmd/tool/commands.def"
 };
+
+bool help_is_local(const struct command *command, const char *second_word)
+{
+#define SUBCOMMAND(parent, id, word)                                                                                   \
+	if (command == &commands[COMMAND_##parent] && strcmp(second_word, (word)) == 0)                                \
+		return false;
+#include "cmd/tool/commands.def"
+	return command->local;
+}
 
 const struct command *help_find(const char *name)
 {

@@ -12,7 +12,6 @@ struct command {
 	const char *name;
 	int (*run)(const struct target *target, int argc, char *argv[], struct clog_error *err);
 	bool local; /* the command does not contact a server */
-	const char *except; /* a subcommand of a local command that does contact a server, or NULL */
 	enum {
 		COMMAND_NO_LOG,
 		COMMAND_ONE_LOG, /* chosen by --log or CLOG_LOG */
@@ -32,6 +31,8 @@ extern const struct help_page help_pages[];
 
 /* The command with a name, or NULL. */
 const struct command *help_find(const char *name);
+/* Whether the command, followed by this word, contacts no server. A subcommand of a local command does. */
+bool help_is_local(const struct command *command, const char *second_word);
 /* Prints the help for the command and verb that the words begin with, or else the overview. Returns CLOG_OK, or
  * CLOG_FAILED with a message. */
 int help_print(int count, char *const words[], struct clog_error *err);

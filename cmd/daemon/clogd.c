@@ -256,6 +256,7 @@ static struct acceptor_options accept_at(struct clogd *clogd, const char *listen
 	return (struct acceptor_options){.listen = listen,
 	                                 .address = address,
 	                                 .auth = &clogd->auth,
+	                                 .service = cluster_service(clogd->cluster),
 	                                 .tls = clogd->renew.tls,
 	                                 .tls_now = renew_tls,
 	                                 .tls_arg = &clogd->renew,
@@ -317,6 +318,7 @@ static int connect_member(struct clogd *clogd, struct clog_error *err)
 		.kafka_address = clogd->kafka != NULL ? kafka_address(clogd->kafka) : NULL,
 		.tls_folder = told->tls,
 		.tls = clogd->renew.tls,
+		.listen_ms = member_listen_ms_of_tests(),
 	};
 	return network.listen[0] == '\0' ? 0 : cluster_loop_connect(clogd->host, &network, err);
 }

@@ -75,6 +75,13 @@ static uint32_t segment_size_of_tests(void)
 	return size_mib < LOG_SEGMENT_SIZE_DEFAULT >> 20 ? (uint32_t)size_mib << 20 : 0;
 }
 
+uint32_t member_listen_ms_of_tests(void)
+{
+	const char *const text = getenv("CLOG_TEST_LISTEN_MS");
+	const unsigned long listen_ms = text != NULL ? strtoul(text, NULL, 10) : 0;
+	return listen_ms <= 60000 ? (uint32_t)listen_ms : 0;
+}
+
 static int run(const struct options *told, const struct tls_context *tls, step_cb step, void *arg,
                struct clog_error *err)
 {

@@ -2,6 +2,8 @@
 #ifndef CLOG_CMD_DAEMON_MEMBER_H
 #define CLOG_CMD_DAEMON_MEMBER_H
 
+#include <stdint.h>
+
 struct clog_error;
 struct cluster;
 struct cluster_host;
@@ -17,5 +19,8 @@ int member_open(struct cluster **cluster, const struct options *told, const stru
 /* Checks, changing nothing, that the member could open and connect. Sets *listener as cluster_inspect does. Blocks. */
 int member_check(const struct options *told, struct tls_context *tls, struct sockaddr_storage *listener,
                  struct clog_error *err);
+
+/* cluster_network.listen_ms from a variable for tests, which found hundreds of clusters; 0 unless it is up to a minute. */
+uint32_t member_listen_ms_of_tests(void);
 
 #endif

@@ -95,7 +95,7 @@ static int gather(const struct target *target, FILE *stream, bool *answered, str
 	struct target named = *target;
 	struct clog_error cause = {0};
 	struct remote remote;
-	named.with_mounts = named.with_notes = true;
+	named.with_mounts = named.with_notes = named.accepts_stray = true;
 	int status = remote_open(&remote, &named, 1, &cause);
 	*answered = status == CLOG_OK;
 	if (status == CLOG_USAGE) {

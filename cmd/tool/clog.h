@@ -17,7 +17,8 @@ enum { CLOG_ABSENT = 3, CLOG_MISMATCH = 4, CLOG_UNKNOWN = 5 };
  * stdout. Uses syntax_next. Those that ask a server are told which. */
 int clog_cert(const struct target *target, int argc, char *argv[], struct clog_error *err);
 int clog_cluster(const struct target *target, int argc, char *argv[], struct clog_error *err);
-int clog_raise(const struct target *target, int argc, char *argv[], struct clog_error *err); /* clog cluster raise */
+int clog_raise(const struct target *target, int argc, char *argv[], struct clog_error *err);    /* clog cluster raise */
+int clog_override(const struct target *target, int argc, char *argv[], struct clog_error *err); /* and override */
 int clog_ids(const struct target *target, int argc, char *argv[], struct clog_error *err);
 int clog_compression(const struct target *target, int argc, char *argv[], struct clog_error *err);
 int clog_verify(const struct target *target, int argc, char *argv[], struct clog_error *err);

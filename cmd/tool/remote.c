@@ -64,6 +64,7 @@ static int open_clients(struct remote *remote, const struct target *target, size
 	                                       .with_notes = target->with_notes,
 	                                       .pace = target->pace,
 	                                       .impatient = !target->patient,
+	                                       .accepts_stray = target->accepts_stray,
 	                                       .waits_for_space = target->waits,
 	                                       .traceparent = getenv("TRACEPARENT")};
 	for (; remote->count < count; remote->count++) {
@@ -141,7 +142,8 @@ static int open_once(struct remote *remote, const struct target *target, size_t 
 	return status == -EINVAL ? CLOG_USAGE : CLOG_FAILED;
 }
 
-/* Members that run side by side can stand in for each other only if they are of one cluster. One that has none yet does not count. */
+/* Members that run side by side can stand in for each other only if they are of one cluster. One that has none yet does not count,
+ * nor does a stray one. */
 static int check_one_cluster(struct remote *remote, const char *servers, struct clog_error *err)
 {
 	char list[NEARBY_SERVERS_SIZE];
@@ -149,7 +151,8 @@ static int check_one_cluster(struct remote *remote, const char *servers, struct 
 	snprintf(list, sizeof list, "%s", servers);
 	for (char *rest = list, *server; (server = strsep(&rest, ",")) != NULL;) {
 		struct service_state state;
-		const int status = open_once(remote, &(struct target){.servers = server, .pace = CLIENT_QUIET}, 1, err);
+		const struct target one = {.servers = server, .pace = CLIENT_QUIET, .accepts_stray = true};
+		const int status = open_once(remote, &one, 1, err);
 		if (status != CLOG_OK)
 			return status;
 		service_state(remote->service, &state);

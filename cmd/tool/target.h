@@ -29,6 +29,7 @@ struct target {
 	bool servers_told;      /* by the command line, the environment or the file */
 	bool search;            /* no server or credential was given, so clog looks for members on this machine */
 	bool waits;             /* set by a command that waits for a server, a leader and space without a limit */
+	bool accepts_stray;     /* set by a command that is of use at a stray member (client_options) */
 	bool patient;           /* set by a command that waits for a server even where nothing listens */
 	bool (*gives_up)(void); /* asked often during that wait, which fails once this is true; may be NULL */
 	uint32_t goes_without_ms; /* after which that wait succeeds without a server; 0: never */

@@ -72,11 +72,12 @@ int acceptor_networks_parse(struct acceptor_networks *networks, const char *text
 /* Whether any of the networks includes the address. An IPv6 network never includes an IPv4 client. */
 bool acceptor_networks_include(const struct acceptor_networks *networks, const struct sockaddr_storage *address);
 
-/* The operator's settings for one listener. auth and tls_arg must outlive the acceptor. */
+/* The operator's settings for one listener. auth, service and tls_arg must outlive the acceptor. */
 struct acceptor_options {
 	const char *listen;  /* HOST:PORT; port 0: any free port; NULL: no TCP */
 	const char *address; /* the advertised HOST:PORT; NULL: the listening address */
 	const struct auth_policy *auth;
+	const struct service *service;             /* connections wait while it listens; NULL: they never do */
 	struct tls_context *tls;                   /* NULL: no TLS. The acceptor takes a reference */
 	struct tls_context *(*tls_now)(void *arg); /* lends the latest renewed `tls`; NULL: never renewed */
 	void *tls_arg;
@@ -153,7 +154,7 @@ struct acceptor_protocol {
 struct acceptor_socket {
 	struct turn_task task;      /* accepts it */
 	struct uv_stream_s *stream; /* NULL: none */
-	bool waiting;               /* it was left there, because the overflow is full or memory is short */
+	bool waiting; /* it was left there: the member listens, the overflow is full, or memory is short */
 };
 
 /* One interface's listener. The interface provides the memory, zeroed, and afterwards only reads it. */

@@ -202,6 +202,8 @@ static int check_cluster(const struct http_request *request, struct clog_error *
 {
 	struct service_state state;
 	service_state(request->http->service, &state);
+	if (service_is_stray(request->http->service))
+		return clog_error_refuse(err, REFUSAL_MEMBER_STRAY);
 	if (state.cluster == 0)
 		return clog_error_set(err, -EHOSTUNREACH, "this member has not joined a cluster yet");
 	return state.cluster == request->target.cluster

@@ -125,10 +125,17 @@ bool http_allow(struct http_request *request, unsigned action)
 	return http_allow_verdict(request, gate_check(&request->caller, action, log));
 }
 
-/* Checks the right in the route's row. An invalid token fails on a public route, too. */
+/* Checks the right in the route's row. An invalid token fails on a public route, too. A stray member only tells about
+ * itself. */
 static bool allow_route(struct http_request *request)
 {
 	const enum http_right right = request->target.route->right;
+	if (service_is_stray(request->http->service) && right != HTTP_RIGHT_PUBLIC &&
+	    request->target.route->view != HTTP_VIEW_UNCONFIRMED) {
+		if (!request->answered)
+			http_answer_refusal(request, REFUSAL_MEMBER_STRAY, NULL);
+		return false;
+	}
 	if (right == HTTP_RIGHT_PUBLIC)
 		return request->caller.token_status == 0 || http_allow(request, AUTH_OBSERVE);
 	return http_allow(request, (unsigned)right);

@@ -167,6 +167,14 @@ static const char *decode(struct request *request, char text[SERVICE_REASON_SIZE
 	return text;
 }
 
+/* A client would stay with a broker that answers, although the other members may have a leader. */
+static void turn_away(struct request *request, const char *reason)
+{
+	conn_tell(request->connection, NULL, reason);
+	conn_close(request->connection, OBSERVE_LATE, NULL);
+	request_destroy(request);
+}
+
 void request_start(struct request *request)
 {
 	struct connection *connection = request->connection;
@@ -174,6 +182,11 @@ void request_start(struct request *request)
 	if (connection->bare_token) {
 		login_take_bare(connection, request->bytes, request->size);
 		request_destroy(request);
+		return;
+	}
+	/* Before the client is checked, since its token may be one that only the other cluster knows. */
+	if (service_is_stray(request->kafka->service)) {
+		turn_away(request, refusal_row(REFUSAL_MEMBER_STRAY)->sentence);
 		return;
 	}
 	const char *flaw = decode(request, text);
@@ -186,12 +199,9 @@ void request_start(struct request *request)
 		request_destroy(request);
 		return;
 	}
-	/* A client would stay with a broker that answers, although the other members may have a leader. */
 	if (listener_is_cut_off(request->kafka)) {
-		conn_tell(connection, NULL,
+		turn_away(request,
 		          "this member cannot reach a majority of the cluster; the client must try another broker");
-		conn_close(connection, OBSERVE_LATE, NULL);
-		request_destroy(request);
 		return;
 	}
 	*(connection->last != NULL ? &connection->last->next : &connection->first) = request;

@@ -305,7 +305,7 @@ void call_begin(struct call *call)
 		call_finish(call, STATUS_UNIMPLEMENTED, REFUSAL_UNKNOWN_METHOD, message);
 	} else if (request->mistimed) {
 		call_refuse(call, -EINVAL, "malformed grpc-timeout header");
-	} else if (rpc_stopping(call->rpc)) {
+	} else if (rpc_stopping(call->rpc) || !allow_despite_stray(call, method)) {
 		call_fail(call, -ESHUTDOWN);
 	} else if (call_admit(call) && is_ours(call)) {
 		call->method = method;

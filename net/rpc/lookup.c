@@ -44,8 +44,18 @@ bool allow_verdict(struct call *call, int status)
 	return false;
 }
 
+bool allow_despite_stray(const struct call *call, const struct method *method)
+{
+	return !service_is_stray(call->rpc->service) || call->request.accepts_stray ||
+	       method->leave == METHOD_EVERYBODY || method->serves_stray;
+}
+
 bool allow_call(struct call *call)
 {
+	if (!allow_despite_stray(call, call->method)) {
+		call_shut_down(call);
+		return false;
+	}
 	return (call->method->leave == METHOD_EVERYBODY && call->caller.token_status == 0) ||
 	       allow_verdict(call, gate_check(&call->caller, action_of(call), judged_on(call, call->log.name)));
 }
@@ -66,7 +76,9 @@ void allow_again(struct connection *connection, uint64_t now_ms)
 		if (call->done || method == NULL || !method->lasts)
 			continue;
 		if (method->denied == NULL ||
-		    gate_has(&call->caller, action_of(call), judged_on(call, call->log.name)) || !method->denied(call))
+		    (allow_despite_stray(call, method) &&
+		     gate_has(&call->caller, action_of(call), judged_on(call, call->log.name))) ||
+		    !method->denied(call))
 			allow_call(call);
 	}
 }

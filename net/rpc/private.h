@@ -226,6 +226,7 @@ struct method {
 	unsigned action;     /* as in gate.h */
 	bool client_streams; /* its client sends any number of messages, and not just one */
 	bool lasts;          /* it may go on for long: whether its client still may is asked again and again */
+	bool serves_stray;   /* a stray member answers it even without the header clog-stray */
 	uint32_t timeout_ms; /* of a client that gives no time; 0: none */
 	size_t state_size;   /* bytes of call->state, which starts zeroed; 0: the method may use that pointer freely */
 	/* Sets up call->state before the first message. NULL: zeros will do. */
@@ -389,6 +390,8 @@ const char *lookup_flaw(const char *name);
 bool allow_verdict(struct call *call, int status);
 /* The same for the right to call the method, and for an action on call->log. */
 bool allow_call(struct call *call);
+/* False if the member is stray, and refuses such a call. It does not end the call. */
+bool allow_despite_stray(const struct call *call, const struct method *method);
 bool allow_action(struct call *call, unsigned action);
 /* Ends the long calls whose client has lost the right to them. */
 void allow_again(struct connection *connection, uint64_t now_ms);

@@ -74,6 +74,8 @@ void request_header(struct request *request, const void *name, size_t name_size,
 	} else if (is(name, name_size, "clog-cluster")) {
 		request->cluster = parse_cluster(value, value_size);
 		request->bad_cluster = request->cluster == 0;
+	} else if (is(name, name_size, "clog-stray")) {
+		request->accepts_stray = is(value, value_size, "true");
 	} else if (is(name, name_size, "user-agent")) {
 		request->has_agent = true;
 	} else if (is(name, name_size, "traceparent")) {

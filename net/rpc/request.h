@@ -23,6 +23,7 @@ struct request {
 	bool traced;                /* it names one, right or wrong */
 	uint64_t cluster;           /* the id of the only cluster that may serve it; 0: any */
 	bool bad_cluster;           /* its clog-cluster is no id */
+	bool accepts_stray;         /* clog-stray: a stray member may answer it */
 	bool has_agent;             /* user-agent, which gRPC's libraries send and clog's own client does not */
 	size_t size;
 };

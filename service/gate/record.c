@@ -105,6 +105,8 @@ static struct observe_field *put_arguments(struct observe_field *next, const str
 		return put(next, NUMBER("to", command->level), NONE);
 	case SERVICE_IDS:
 		return put(next, NUMBER("seconds", command->window_ms / 1000), NONE);
+	case SERVICE_OVERRIDE:
+		return put(next, NUMBER("other", command->other_cluster), NONE);
 	case SERVICE_SET: /* a value may be a token's hash, so only its size is shown */
 		return put(next, NUMBER("size", command->set.size), FLAG("force", command->set.force));
 	case SERVICE_CONFIGURE:

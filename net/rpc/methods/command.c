@@ -407,7 +407,7 @@ static bool take(struct call *call, const void *data, size_t size)
 	switch (kind) {
 	case SERVICE_OPEN_SESSION:
 		return open_session(call, data, size);
-	case SERVICE_RAISE: case SERVICE_COMPRESS: case SERVICE_IDS:
+	case SERVICE_RAISE: case SERVICE_COMPRESS: case SERVICE_IDS: case SERVICE_OVERRIDE:
 		return about_cluster(call, data, size);
 	case SERVICE_CREATE_LOG: case SERVICE_REMOVE_LOG: case SERVICE_FIND_LOG: case SERVICE_COMPACT_NOW:
 	case SERVICE_CHECK_COMPACTION: case SERVICE_FIND_LOCKS: case SERVICE_RETAIN:
@@ -465,6 +465,7 @@ const struct method command_methods[] = {
 	{COMMAND("RaiseLevel"), .leave = METHOD_ANY},
 	{COMMAND("SetCompression"), .leave = METHOD_ANY},
 	{COMMAND("SetIdWindow"), .leave = METHOD_ANY},
+	{COMMAND("OverrideStray"), .leave = METHOD_ANY, .serves_stray = true},
 	{COMMAND("FindLog"), .leave = METHOD_ANY},
 	{COMMAND("SetWholeParts"), .leave = METHOD_LOG, .action = AUTH_ADMIN},
 	{COMMAND("ListReaders"), .leave = METHOD_ANY},

@@ -40,5 +40,7 @@ bool switches_take(struct call *call, struct service_command *command, const voi
 		return take_level(call, command, data, size);
 	if (command->kind == SERVICE_COMPRESS)
 		return take_compression(call, command, data, size);
+	if (command->kind == SERVICE_OVERRIDE)
+		return call_unpack(call, &clog__v1__override_stray_request__descriptor, data, size) != NULL;
 	return take_window(call, command, data, size);
 }

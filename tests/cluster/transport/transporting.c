@@ -76,7 +76,15 @@ static size_t say_no_seeds(void *arg, const char *const **seeds)
 	return 0;
 }
 
+static void called(void *arg, const struct cluster_call *call)
+{
+	struct end *end = arg;
+	snprintf(end->call, sizeof end->call, "%s of %llu wants '%s', standing %d", call->caller,
+	         (unsigned long long)call->cluster, call->wanted, call->standing);
+}
+
 static const struct transport_ops ops = {.self = say_self,
+                                         .called = called,
                                          .lone_seeds = say_no_seeds,
                                          .members = say_members,
                                          .receive = receive,

@@ -29,6 +29,7 @@ struct end {
 	char twin[SERVICE_ADDRESS_SIZE]; /* where it was told that another process is, as the same member */
 	char waits_for[SERVICE_NAME_SIZE]; /* the member that makes it wait */
 	unsigned contests;                 /* how often one has */
+	char call[256];                    /* the last call, in words */
 };
 
 struct rig {

@@ -189,6 +189,7 @@ ROWS = {
         mount=[("echo", "cluster/one/role", "spare"), ("echo", "cluster/one/role", "leader"), ("rmdir", "cluster/one")],
         grpc=[("Command", {"kind": kind, "member": 7}) for kind in (SET_ROLE, TRANSFER, REMOVE)],
         clog=["member role one spare", "transfer one", "member remove one"]),
+    "override a stray member": Row("override_stray", grpc=[("OverrideStray", {})], clog=["cluster override"]),
     "show the access list and the tokens": Row(
         mount=[("cat", "acl")], http=get("/v1/", "acl tokens"), grpc=[("GetSettings", {})],
         clog=["acl show", "token list"]),

@@ -126,6 +126,7 @@ class Member:
         self.mount = self.folder + "/mnt"
         self.election_ms = None  # clogd's own
         self.level = None  # likewise
+        self.listen_ms = 1  # for which a new folder waits for a call from another cluster; None: clogd's own time
         self.unseen = UNSEEN  # it runs in a PID namespace of its own
         self.process = None
         self.said_path = self.folder + "/said"
@@ -186,6 +187,8 @@ class Member:
         environment = {key: value for key, value in os.environ.items() if not key.startswith("CLOG_")}
         if self.election_ms:
             environment["CLOG_TEST_ELECTION_MS"] = str(self.election_ms)
+        if self.listen_ms:
+            environment["CLOG_TEST_LISTEN_MS"] = str(self.listen_ms)
         if self.level:
             environment["CLOG_LEVEL"] = str(self.level)
         if SEGMENT_VARIABLE in os.environ and not os.path.ismount(self.data):
