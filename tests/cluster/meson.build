@@ -29,7 +29,7 @@ foreach place, more : {'several_allocation': [test_allocation_dep], 'members/joi
     'peers/validate': [], 'peers/flow': [], 'peers/slow_link': [], 'peers/refresh': [], 'members/transfer': [], 'members/presence': [],
     'members/probation': [], 'members/progress': [], 'data/birth': [],
     'data/recover': [],
-    'members/bootstrap': [], 'members/broker': [],
+    'members/bootstrap': [], 'members/broker': [], 'members/stray': [],
     'logs/logs': [], 'damage': [], 'guesses/guesses': [], 'guesses/guessed_members': [],
     'unreadable': [], 'lost': [], 'storage/reclaim': [], 'storage/space': [], 'storage/drain': [], 'readers/readers': [],
     'commands/survey': [], 'readers/stranded': [], 'readers/resume': [], 'logs/parts': [], 'keys/configs': [],

@@ -172,6 +172,39 @@ static void who_has_certificates_is_told_that_the_other_speaks_in_clear(void **s
 	RUN_UNTIL(was_told("the peer uses TLS, but --tls is not set on this side"));
 }
 
+/* ---- Calls ---- */
+
+/* n1 belongs to another cluster, which has a member 'n2' with this id. */
+static void call_from_other_cluster(uint64_t known)
+{
+	rig.ends[0].self.cluster = 78;
+	rig.ends[0].self.standing = CLUSTER_LED;
+	rig.ends[0].member_count = 1;
+	rig.ends[0].members[0] = (struct service_member){.id = known, .name = "n2"};
+}
+
+static void a_call_names_its_member_and_the_callers_standing(void **state)
+{
+	call_from_other_cluster(rig.ends[1].self.member);
+	expect_refusal("belong to different clusters");
+	assert_string_equal(rig.ends[1].call, "n1 of 78 wants 'n2', standing 3");
+}
+
+static void a_call_for_a_member_that_has_left_claims_nothing(void **state)
+{
+	call_from_other_cluster(99);
+	expect_refusal("belong to different clusters");
+	assert_string_equal(rig.ends[1].call, "n1 of 78 wants '', standing 1");
+}
+
+static void a_caller_that_is_not_trusted_makes_no_call(void **state)
+{
+	call_from_other_cluster(rig.ends[1].self.member);
+	memcpy(rig.ends[0].self.name, "n9", 3);
+	expect_refusal("claims to be 'n9'");
+	assert_string_equal(rig.ends[1].call, "");
+}
+
 /* ---- Listening ---- */
 
 static void expect_no_listening(const char *listen, const char *address, int status, const char *words)
@@ -305,6 +338,10 @@ int main(void)
 		SECRET(another_authority_is_refused),
 		SECRET(who_speaks_in_clear_is_refused_by_who_has_certificates),
 		SECRET(who_has_certificates_is_told_that_the_other_speaks_in_clear),
+		PLAIN(a_call_names_its_member_and_the_callers_standing),
+		SECRET(a_call_names_its_member_and_the_callers_standing),
+		PLAIN(a_call_for_a_member_that_has_left_claims_nothing),
+		SECRET(a_caller_that_is_not_trusted_makes_no_call),
 		PLAIN(without_certificates_only_this_machine_is_listened_to),
 		SECRET(every_address_needs_one_to_be_reached_at),
 		PLAIN(a_port_that_is_taken_is_told),

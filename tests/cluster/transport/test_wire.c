@@ -158,7 +158,8 @@ static void assert_body_equal(const struct message *a, const struct message *b)
 
 static void assert_hello_equal(const struct wire_hello *a, const struct wire_hello *b)
 {
-	SAME(version), SAME(cluster), SAME(member), SAME(wanted), SAME(level);
+	SAME(version), SAME(cluster), SAME(member), SAME(wanted), SAME(level), SAME(standing);
+	assert_string_equal(a->wanted_name, b->wanted_name);
 	assert_string_equal(a->cluster_name, b->cluster_name);
 	assert_string_equal(a->name, b->name);
 	assert_string_equal(a->address, b->address);
@@ -257,6 +258,8 @@ static struct wire_hello hello_example(void)
 	                           .rpc_address = "[::1]:8400",
 	                           .kafka_address = "[::1]:9092",
 	                           .wanted = 10,
+	                           .wanted_name = "n2",
+	                           .standing = CLUSTER_LED,
 	                           .level = 3};
 }
 
@@ -277,6 +280,7 @@ static void a_hello_and_a_welcome_come_out_as_they_went_in(void **state)
 	memset(out.rpc_address, 0, sizeof out.rpc_address);
 	memset(out.kafka_address, 0, sizeof out.kafka_address);
 	out.wanted = out.level = 0;
+	out.wanted_name[0] = '\0';
 	size_t size = wire_encode_welcome(&out, head);
 	assert_int_equal(wire_decode_welcome(head + PREFIX_SIZE, size - PREFIX_SIZE, &in), 0);
 	assert_hello_equal(&out, &in);
@@ -295,6 +299,7 @@ static void the_longest_texts_fit_and_longer_ones_are_refused(void **state)
 	memset(out.rpc_address, 'r', sizeof out.rpc_address - 1);
 	memset(out.kafka_address, 'r', sizeof out.kafka_address - 1);
 	memset(out.release, '9', sizeof out.release - 1);
+	memset(out.wanted_name, 'w', sizeof out.wanted_name - 1);
 	out.run = UINT64_MAX;
 	out.copy = out.answers = true;
 	out.cluster = out.member = (UINT64_C(1) << 48) - 1;
