@@ -3,6 +3,16 @@
 #include "tests/sim/schedule.h"
 #include "tests/sim/sim.h"
 
+/* It also calls. That must stop no larger cluster, and no member of another name. A stray member would need an
+ * operator, so tests/cluster/members/test_stray.c has the calls that do stop one. */
+static void call(struct sim *sim, struct node *node, uint64_t cluster)
+{
+	const char *const wanted = look_alone(node->cluster) ? "alien" : cluster_name(node->cluster);
+	cluster_called(node->cluster, &(struct cluster_call){cluster, "alien", wanted, CLUSTER_LED});
+	if (service_is_stray(cluster_service(node->cluster)))
+		world_break(&sim->world, "a call for '%s' has stopped %s", wanted, node->name);
+}
+
 void schedule_alien(struct sim *sim)
 {
 	static const enum message_type types[] = {MESSAGE_APPEND, MESSAGE_VOTE, MESSAGE_REMOVED};
@@ -24,4 +34,6 @@ void schedule_alien(struct sim *sim)
 	sim_count(sim, FAULT_ALIEN);
 	world_trace(world, "%s hears of another cluster", node->name);
 	host_receive(node, &message);
+	if (node_up(node))
+		call(sim, node, message.cluster);
 }
