@@ -250,6 +250,17 @@ groups:
             `status/health` gives the cause.
           manual: docs/operate/disks.md#hung-or-slow-disk
 
+      - alert: ClogStray
+        expr: clog_health{state="stray"} == 1
+        for: 10s
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} is a cluster of its own"
+          description: >-
+            Another cluster counts it as a member, so it refuses appends and reads. It has probably lost its disk, or
+            was restored beside the others. It stays so until you act.
+          manual: docs/reference/health.md#stray-members
+
       - alert: ClogCatchingUp
         expr: clog_health{state="catching_up"} == 1
         for: 10m
@@ -294,7 +305,7 @@ groups:
           manual: docs/operate/access.md#issue-and-revoke-a-token
 
       - alert: ClogUnhealthy
-        expr: clog_health{state!~"ok|no_leader|full|clock_far|certificate|damaged|stalled|catching_up|voter_behind"} == 1
+        expr: clog_health{state!~"ok|no_leader|full|clock_far|certificate|damaged|stalled|stray|catching_up|voter_behind"} == 1
         for: 10s
         labels: {severity: warning}
         annotations:

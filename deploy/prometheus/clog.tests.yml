@@ -360,6 +360,16 @@ tests:
               state="probation"}
             value: 1
 
+  - name: a member has started on an empty disk
+    interval: 10s
+    input_series:
+      - {series: 'clog_health{cluster="c", instance="n1", state="stray"}', values: 1x3}
+    promql_expr_test:
+      - expr: count by (alertname, severity) (ALERTS{alertstate="firing"})
+        eval_time: 10s
+        exp_samples:
+          - {labels: '{alertname="ClogStray", severity="critical"}', value: 1}
+
   - name: a client without the right certificate tries twice a second
     interval: 10s
     input_series:
