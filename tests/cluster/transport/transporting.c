@@ -25,6 +25,7 @@ static void say_self(void *arg, struct wire_hello *hello)
 	hello->member = end->self.member;
 	hello->copy = end->self.copy;
 	hello->level = end->self.level;
+	hello->standing = end->self.standing;
 	memcpy(hello->cluster_name, end->self.cluster_name, sizeof hello->cluster_name);
 	memcpy(hello->name, end->self.name, sizeof hello->name);
 }
