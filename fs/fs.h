@@ -90,12 +90,10 @@ void fs_left_drop(struct fs_left *left);
 
 #define FS_LINGER_MS 1000u /* the usual linger_ms: a kubelet may send SIGKILL 2 s after SIGTERM */
 
-#define FS_SPOOL_SIZE (UINT64_C(1) << 30) /* the usual size of a spool */
-
 /* Where the lines of spool/ wait. All mounts of a process must have the same, or none. */
 struct fs_spool {
 	const char *folder; /* NULL: the mount has no spool/. Made when it is not there, but not its parent; copied */
-	uint64_t size;      /* bytes; 0: FS_SPOOL_SIZE */
+	uint64_t size;      /* bytes of unsent lines; 0: only its disk limits them */
 	/* If this folder is on the same filesystem, the spool leaves so many bytes free for it. NULL: none. */
 	const char *neighbour;
 	uint64_t neighbour_size;

@@ -98,8 +98,8 @@ int directory_open(struct directory *dir, const char *path, struct clog_error *e
 		directory_close(dir);
 		return rc;
 	}
-	if (is_new)
-		directory_sync_folder(dir, "..");
+	if (is_new) /* the parent may be unreadable, and most filesystems sync a new folder's name with its first file */
+		(void)directory_sync_folder(dir, "..");
 	dir->has_leases = try_lease(dir, PROBE, O_CREAT) == 0;
 	return 0;
 }
@@ -222,7 +222,8 @@ int directory_remove_folder(const struct directory *dir, const char *folder)
 	struct removal removal = {dir, folder};
 	int rc = directory_list(dir, folder, NULL, refuse_others, NULL);
 	if (rc == 0) {
-		directory_list(dir, folder, DIRECTORY_NAMES, remove_name, &removal);
+		/* A name that stays makes the next step fail. */
+		(void)directory_list(dir, folder, DIRECTORY_NAMES, remove_name, &removal);
 		rc = directory_list(dir, folder, NULL, remove_entry, &removal);
 	}
 	return rc != 0 ? rc : outcome(unlinkat(dir->fd, folder, AT_REMOVEDIR));

@@ -7,6 +7,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
+#include <sys/param.h>
 #include <sys/stat.h>
 
 /* ---- Queues ---- */
@@ -86,6 +88,13 @@ int directory_read(const struct directory *dir, const struct directory_queue *qu
 	return read_file(dir, queue->path, to, size, position);
 }
 
+/* Where the hole at that position of a file of that size ends. Without one, that is the position. */
+static off_t hole_end(int fd, off_t position, off_t size)
+{
+	const off_t data = lseek(fd, position, SEEK_DATA);
+	return data >= 0 ? data : errno == ENXIO ? MAX(position, size) : position;
+}
+
 int directory_cut_zeros(const struct directory *dir, const struct directory_queue *queue)
 {
 	char page[PAGE];
@@ -96,6 +105,8 @@ int directory_cut_zeros(const struct directory *dir, const struct directory_queu
 	off_t end = attr.st_size;
 	for (ssize_t rest = 0; rest == 0 && end > 0;) {
 		const off_t begin = (end - 1) / PAGE * PAGE;
+		if (hole_end(fd, begin, attr.st_size) > begin) /* it may have terabytes */
+			break;
 		rest = pread(fd, page, (size_t)(end - begin), begin);
 		if (rest != end - begin)
 			return closing(fd, -EIO);
@@ -119,13 +130,10 @@ int directory_end_line(const struct directory *dir, const struct directory_queue
 	return fd < 0 ? fd : closing(fd, outcome(write(fd, "\n", 1)));
 }
 
-int directory_sync(const struct directory *dir, struct directory_queue *queue)
+/* Goes on after the sync of the lines, which had that outcome. */
+static int sync_name(const struct directory *dir, struct directory_queue *queue, int rc)
 {
 	char folder[DIRECTORY_PATH_SIZE];
-	const int fd = directory_open_queue(dir, queue, O_RDONLY);
-	if (fd < 0)
-		return fd;
-	int rc = closing(fd, outcome(fdatasync(fd)));
 	if (rc != 0)
 		queue->has_failed = true;
 	if (rc != 0 || queue->has_failed)
@@ -141,16 +149,45 @@ int directory_sync(const struct directory *dir, struct directory_queue *queue)
 	return rc;
 }
 
-static int punch(const struct directory *dir, const char *path, uint64_t begin, uint64_t end)
+int directory_sync(const struct directory *dir, struct directory_queue *queue)
 {
-	if (begin >= end)
-		return 0;
-	const int fd = open_file(dir, path, O_WRONLY);
+	const int fd = directory_open_queue(dir, queue, O_RDONLY);
+	return fd < 0 ? fd : sync_name(dir, queue, closing(fd, outcome(fdatasync(fd))));
+}
+
+/* msync(2) is Linux's fdatasync for a range. It needs a mapping of a writable descriptor, but none of its pages. */
+int directory_sync_part(const struct directory *dir, struct directory_queue *queue, uint64_t begin, uint64_t end)
+{
+	const uint64_t first = begin - begin % (uint64_t)getpagesize();
+	const int fd = directory_open_queue(dir, queue, O_RDWR);
 	if (fd < 0)
 		return fd;
-	/* A punch holds up the file's writers, so the cached pages go before it. */
-	posix_fadvise(fd, (off_t)begin, (off_t)(end - begin), POSIX_FADV_DONTNEED);
+	void *const part = mmap(NULL, end - first, PROT_NONE, MAP_SHARED, fd, (off_t)first);
+	const int rc = outcome(part != MAP_FAILED ? msync(part, end - first, MS_SYNC) : fdatasync(fd));
+	if (part != MAP_FAILED)
+		munmap(part, end - first);
+	return sync_name(dir, queue, closing(fd, rc));
+}
+
+static int punch(const struct directory *dir, const char *path, uint64_t begin, uint64_t end)
+{
+	struct stat attr;
+	if (begin + PAGE > end)
+		return -ERANGE;
+	const int fd = open_file(dir, path, O_WRONLY);
+	if (fd < 0 || fstat(fd, &attr) != 0)
+		return fd < 0 ? fd : closing(fd, -errno);
+	const uint64_t block = MAX(PAGE, MIN((uint64_t)attr.st_blksize, DIRECTORY_BLOCK_MAX));
+	if (roundup(begin, block) + block > end)
+		return closing(fd, -ERANGE);
 	return closing(fd, outcome(fallocate(fd, PUNCH, (off_t)begin, (off_t)(end - begin))));
+}
+
+void directory_uncache(const struct directory *dir, const struct directory_queue *queue, uint64_t begin, uint64_t end)
+{
+	const int fd = begin < end ? directory_open_queue(dir, queue, O_RDONLY) : -1;
+	if (fd >= 0)
+		(void)closing(fd, posix_fadvise(fd, (off_t)begin, (off_t)(end - begin), POSIX_FADV_DONTNEED));
 }
 
 int directory_free(const struct directory *dir, const struct directory_queue *queue, uint64_t begin, uint64_t end,
@@ -161,22 +198,37 @@ int directory_free(const struct directory *dir, const struct directory_queue *qu
 	return punch(dir, queue->path, begin, end);
 }
 
-uint64_t directory_skip_freed(const struct directory *dir, const struct directory_queue *queue, uint64_t position)
+/* Where the hole at the start of that page ends. Space that was never written counts as one only while it is not
+ * cached. */
+static uint64_t probe_page(const struct directory *dir, const struct directory_queue *queue, uint64_t page)
 {
-	char page[PAGE];
+	struct stat attr;
 	const int fd = directory_open_queue(dir, queue, O_RDONLY);
 	if (fd < 0)
-		return position;
-	/* A freed range begins within a block, and only its whole blocks become a hole. */
-	const off_t probe = (off_t)(position + PAGE - 1) / PAGE * PAGE;
-	const off_t data = lseek(fd, probe, SEEK_DATA);
-	const bool is_freed = data > probe && pread(fd, page, 1, (off_t)position) == 1 && page[0] == '\0';
-	const ssize_t size = is_freed ? pread(fd, page, sizeof page, data) : 0;
+		return page;
+	posix_fadvise(fd, (off_t)page, PAGE, POSIX_FADV_DONTNEED);
+	const off_t end = hole_end(fd, (off_t)page, fstat(fd, &attr) == 0 ? attr.st_size : 0);
 	close(fd);
-	ssize_t zeros = 0;
-	while (zeros < size && page[zeros] == '\0')
-		zeros++;
-	return zeros < size ? (uint64_t)(data + zeros + (page[zeros] == '\n')) : position;
+	return (uint64_t)end;
+}
+
+/* Lines may have zeros, so only the filesystem can tell. It is asked about each page that has nothing else. */
+size_t directory_find_hole(const struct directory *dir, const struct directory_queue *queue, const char *bytes,
+                           size_t size, uint64_t position, uint64_t *end)
+{
+	static const char zeros[PAGE];
+	for (uint64_t page = roundup(position, PAGE); page - position < size + PAGE; page += PAGE) {
+		size_t at = MIN(page - position, size - 1); /* zeros at the end may lead to a hole in the next page */
+		if (bytes[at] != '\0' || memcmp(bytes + at, zeros, MIN(PAGE, size - at)) != 0)
+			continue;
+		*end = probe_page(dir, queue, page);
+		if (*end == page)
+			continue;
+		while (at > 0 && bytes[at - 1] == '\0')
+			at--;
+		return at;
+	}
+	return size;
 }
 
 int directory_remove(const struct directory *dir, const struct directory_queue *queue)

@@ -41,15 +41,6 @@ static void finish(struct handle *handle)
 	close_file((struct spool_file *)handle, false);
 }
 
-static struct queue *find_queue(const struct spool *spool, uint64_t number)
-{
-	struct queue *queue = NULL;
-	for (const struct spool_log *log = TAILQ_FIRST(&spool->logs); log != NULL && queue == NULL;
-	     log = TAILQ_NEXT(log, in_spool))
-		queue = queues_find(log, number);
-	return queue;
-}
-
 static int load(struct handle *handle, const char *bytes, size_t size)
 {
 	struct spool_file *const file = (struct spool_file *)handle;
@@ -61,7 +52,7 @@ static int load(struct handle *handle, const char *bytes, size_t size)
 		return 0;
 	}
 	/* Without the queue, lines would go where nobody reads them. A new mount ends the file instead. */
-	struct queue *const queue = fs->spool.spool != NULL ? find_queue(fs->spool.spool, kept->value) : NULL;
+	struct queue *const queue = fs->spool.spool != NULL ? queues_find(fs->spool.spool, kept->value) : NULL;
 	if (queue == NULL)
 		return -EPROTO;
 	file->view = views_load(fs, kept, queue->is_shared || handle->opener.uid != (uid_t)queue->user);
@@ -231,7 +222,7 @@ static void start_open(fuse_req_t req, struct spool_file *file, struct queue *qu
 		known_print(&file->log->about, opening->about);
 	attach(file, queue);
 	start_call(&opening->call, &file->log->spool->calls, req, file);
-	look_stir(file->log);
+	look_stir(queue);
 }
 
 /* A process that has crashed may have made a handle for this very request, which the kernel never got. */
@@ -358,7 +349,7 @@ static void write_done(struct lane_job *job)
 	else
 		reply_error(req, 0);
 	if (call->queue->log != NULL)
-		look_stir(call->queue->log);
+		look_stir(call->queue);
 	end_call(call);
 }
 

@@ -69,16 +69,9 @@ bool spool_attr(fuse_req_t req, uint64_t node)
 
 const char *spool_next_log(struct fs *fs, uint32_t *slot, uint32_t *id)
 {
-	const struct spool_log *found = NULL;
-	if (fs->spool.spool == NULL)
-		return NULL;
-	for (const struct spool_log *log = TAILQ_FIRST(&fs->spool.spool->logs); log != NULL;
-	     log = TAILQ_NEXT(log, in_spool)) {
-		const uint32_t own = log->about.id % SERVICE_LOG_SLOTS;
-		if (!log->about.is_gone && !log->was_present && own >= *slot &&
-		    (found == NULL || own < found->about.id % SERVICE_LOG_SLOTS))
-			found = log;
-	}
+	const struct spool_log *found = fs->spool.spool != NULL ? known_first(fs->spool.spool, *slot) : NULL;
+	while (found != NULL && (found->about.is_gone || found->was_present))
+		found = known_next(found);
 	if (found == NULL)
 		return NULL;
 	*id = found->about.id;
@@ -177,7 +170,9 @@ int folder_find(const struct fs *fs, uint64_t node, struct spool_log **log, stru
 		*name = view->name;
 		return 0;
 	}
-	for (*log = TAILQ_FIRST(&fs->spool.spool->logs); *log != NULL; *log = TAILQ_NEXT(*log, in_spool)) {
+	const uint32_t slot = node_log(&fs->keep, node) % SERVICE_LOG_SLOTS;
+	for (*log = known_first(fs->spool.spool, slot); *log != NULL && (*log)->about.id % SERVICE_LOG_SLOTS == slot;
+	     *log = known_next(*log)) {
 		*name = (*log)->about.id == node_log(&fs->keep, node) ? names_from(*log, number) : NULL;
 		if (*name != NULL && (*name)->number == number)
 			return 0;
@@ -260,9 +255,10 @@ static int add_name(struct fs *fs, fuse_req_t req, const struct about *about, st
 	model->number = spool_number(spool);
 	model->gid = fuse_req_ctx(req)->gid;
 	model->time_ns = clock_ns(CLOCK_REALTIME);
-	if (names_add(*log, model) == NULL)
+	struct spool_name *const name = names_add(*log, model);
+	if (name == NULL)
 		return -ENOMEM;
-	names_save(*log, model);
+	names_save(*log, name);
 	return 0;
 }
 

@@ -1,5 +1,6 @@
 #include "fs/spool/private.h"
 
+#include "base/hash/hash.h"
 #include "base/parse/parse.h"
 
 #include <inttypes.h>
@@ -111,6 +112,7 @@ void known_save(struct spool_log *log)
 	char text[DIRECTORY_TEXT_SIZE];
 	known_print(&log->about, text);
 	known_change_link(log, NULL, text, NULL);
+	spool_visit(log, 0);
 }
 
 /* ---- Rights ---- */
@@ -171,11 +173,24 @@ struct spool_log *known_add(struct spool *spool, const char *folder, const struc
 		return NULL;
 	log->spool = spool;
 	log->about = *about;
-	log->look.next_ms = TIMER_NEVER;
+	log->sender.retire_ms = log->sender.reread_ms = TIMER_NEVER;
 	(void)snprintf(log->folder, sizeof log->folder, "%s", folder);
 	TAILQ_INIT(&log->queues);
 	TAILQ_INSERT_TAIL(&spool->logs, log, in_spool);
+	spool->log_count++;
+	sorted_put(&spool->log_ids, &log->by_id, about->id % SERVICE_LOG_SLOTS, about->id);
+	sorted_put(&spool->log_names, &log->by_name, hash_name(0, about->name, strlen(about->name)), 0);
 	return log;
+}
+
+struct spool_log *known_first(const struct spool *spool, uint32_t slot)
+{
+	return SORTED_ITEM(sorted_from(&spool->log_ids, slot, 0), struct spool_log, by_id);
+}
+
+struct spool_log *known_next(const struct spool_log *log)
+{
+	return SORTED_ITEM(sorted_next(&log->by_id), struct spool_log, by_id);
 }
 
 void known_destroy(struct spool_log *log)
@@ -184,7 +199,14 @@ void known_destroy(struct spool_log *log)
 		queues_remove(TAILQ_FIRST(&log->queues));
 	names_clear(log);
 	buffer_finish(&log->sender.pieces);
+	sorted_remove(&log->by_id);
+	sorted_remove(&log->by_name);
+	sorted_remove(&log->by_due);
+	sorted_remove(&log->by_age);
+	sorted_remove(&log->sender.in_senders);
+	sorted_remove(&log->sender.in_savers);
 	TAILQ_REMOVE(&log->spool->logs, log, in_spool);
+	log->spool->log_count--;
 	free(log);
 }
 
@@ -198,7 +220,7 @@ static bool is_removed(struct spool_log *log, const struct service_state *state)
 	if (log->was_present || log->about.is_gone)
 		return true;
 	if (is_current && now_ms < log->absent_ms + ABSENT_MS)
-		spool_wake(log->spool, log->absent_ms + ABSENT_MS);
+		spool_visit(log, log->absent_ms + ABSENT_MS);
 	return is_current && (now_ms >= log->absent_ms + ABSENT_MS ||
 	                      service_log_find(log->spool->service, log->about.name, &namesake) == 0);
 }
@@ -239,7 +261,8 @@ static bool has_open_name(const struct spool_log *log)
 void known_tidy(struct spool_log *log)
 {
 	if (!log->about.is_gone || !TAILQ_EMPTY(&log->queues) || log->sender.round != NULL ||
-	    log->sender.append != NULL || log->untold.lines > 0 || has_open_name(log))
+	    log->sender.save != NULL || log->sender.append != NULL || log->sender.is_dropping ||
+	    log->untold.lines > 0 || has_open_name(log))
 		return;
 	struct change *const change = create_change(log);
 	if (change == NULL)
@@ -257,9 +280,9 @@ int known_find(struct spool *spool, uint32_t id, struct about *about, struct spo
 	if (spool == NULL)
 		return -ESTALE;
 	service_state(spool->service, &state);
-	for (struct spool_log *one = TAILQ_FIRST(&spool->logs); one != NULL; one = TAILQ_NEXT(one, in_spool)) {
-		if (one->about.id != id)
-			continue;
+	struct sorted_node *const first = sorted_from(&spool->log_ids, id % SERVICE_LOG_SLOTS, id);
+	for (struct spool_log *one = SORTED_ITEM(first, struct spool_log, by_id); one != NULL && one->about.id == id;
+	     one = known_next(one)) {
 		known_review(one, &state);
 		if (!one->about.is_gone) {
 			*about = one->about;
@@ -278,7 +301,10 @@ struct spool_log *known_named(struct spool *spool, const char *name)
 {
 	struct service_state state;
 	service_state(spool->service, &state);
-	for (struct spool_log *log = TAILQ_FIRST(&spool->logs); log != NULL; log = TAILQ_NEXT(log, in_spool)) {
+	const uint64_t hash = hash_name(0, name, strlen(name));
+	for (struct sorted_node *node = sorted_find(&spool->log_names, hash); node != NULL && node->major == hash;
+	     node = sorted_next(node)) {
+		struct spool_log *const log = SORTED_ITEM(node, struct spool_log, by_name);
 		if (strcmp(log->about.name, name) != 0)
 			continue;
 		known_review(log, &state);

@@ -36,7 +36,7 @@ static int load_queue(void *arg, const char *entry)
 }
 
 /* Gives each queue its row. A row without a queue still uses up its number. */
-static void apply_rows(struct spool_log *log, const struct buffer *buffer)
+static void apply_rows(struct spool_log *log, const struct buffer *buffer, bool is_damaged)
 {
 	const struct progress_row *const rows = buffer->data;
 	const size_t count = buffer->size / sizeof *rows;
@@ -46,7 +46,9 @@ static void apply_rows(struct spool_log *log, const struct buffer *buffer)
 			continue;
 		queue->standing.row = rows[at];
 		queue->standing.scanned = rows[at].next.position;
+		queue->standing.is_doubtful = is_damaged;
 		queue->user = rows[at].user;
+		shares_update(queue);
 	}
 	for (size_t i = 0; i < count; i++)
 		log->spool->number = MAX(log->spool->number, rows[i].number);
@@ -73,8 +75,8 @@ static int load_log(struct spool *spool, const char *folder)
 	if (rc == PROGRESS_DAMAGED && !TAILQ_EMPTY(&log->queues))
 		report_repeat(log, 0,
 		              "a state file is torn or damaged, so the lines that were sent last may be sent again");
+	apply_rows(log, &rows, rc == PROGRESS_DAMAGED);
 	rc = MIN(rc, 0);
-	apply_rows(log, &rows);
 	buffer_finish(&rows);
 	sender->is_unsure = (sender->progress.batch.flags & PROGRESS_BATCH) != 0;
 	return rc;

@@ -1,40 +1,45 @@
 #include "fs/spool/private.h"
 
+#include "base/hash/hash.h"
 #include "base/parse/parse.h"
-#include "base/search/search.h"
 
 #include <inttypes.h>
 #include <stdio.h>
 
 #define FIELD_COUNT 5U /* numbers in a link's text */
 
-static struct spool_name **all_of(const struct spool_log *log)
-{
-	return log->names.data;
-}
-
-static size_t count_of(const struct spool_log *log)
-{
-	return log != NULL ? log->names.size / sizeof(struct spool_name *) : 0;
-}
-
-static size_t place_from(const struct spool_log *log, uint64_t number)
-{
-	return SEARCH_FIRST(i, 0, count_of(log), all_of(log)[i]->number >= number);
-}
-
 struct spool_name *names_from(const struct spool_log *log, uint64_t number)
 {
-	const size_t place = place_from(log, number);
-	return place < count_of(log) ? all_of(log)[place] : NULL;
+	return log != NULL ? SORTED_ITEM(sorted_from(&log->names, number, 0), struct spool_name, by_number) : NULL;
+}
+
+static uint64_t hash_of(const char *text)
+{
+	return hash_name(0, text, strlen(text));
 }
 
 struct spool_name *names_find(const struct spool_log *log, const char *text)
 {
-	for (size_t place = count_of(log); place-- > 0;)
-		if (!all_of(log)[place]->is_removed && strcmp(all_of(log)[place]->text, text) == 0)
-			return all_of(log)[place];
+	const uint64_t hash = hash_of(text);
+	for (struct sorted_node *node = log != NULL ? sorted_find(&log->name_texts, hash) : NULL;
+	     node != NULL && node->major == hash; node = sorted_next(node)) {
+		struct spool_name *const name = SORTED_ITEM(node, struct spool_name, by_text);
+		if (strcmp(name->text, text) == 0)
+			return name;
+	}
 	return NULL;
+}
+
+static void sort_by_age(struct spool_name *name)
+{
+	if (name->open_count == 0)
+		sorted_put(&name->log->spool->closed_names, &name->by_age, name->uid, name->time_ns);
+}
+
+void names_touch(struct spool_name *name, uint64_t time_ns)
+{
+	name->time_ns = time_ns;
+	sort_by_age(name);
 }
 
 static struct pool_user user_of(const struct spool *spool, uid_t uid)
@@ -45,46 +50,43 @@ static struct pool_user user_of(const struct spool *spool, uid_t uid)
 struct spool_name *names_add(struct spool_log *log, const struct spool_name *model)
 {
 	const struct pool_user user = user_of(log->spool, model->uid);
-	const size_t place = place_from(log, model->number);
 	struct spool_name *const name = malloc(sizeof *name);
-	if (name == NULL || buffer_reserve(&log->names, sizeof(struct spool_name *)) != 0) {
-		free(name);
+	if (name == NULL)
 		return NULL;
-	}
 	*name = *model;
+	name->log = log;
 	pool_force(&log->spool->names, &user, &name->charge, 1);
-	memmove(all_of(log) + place + 1, all_of(log) + place, (count_of(log) - place) * sizeof(struct spool_name *));
-	all_of(log)[place] = name;
-	log->names.size += sizeof(struct spool_name *);
+	sorted_put(&log->names, &name->by_number, name->number, 0);
+	if (!name->is_removed)
+		sorted_put(&log->name_texts, &name->by_text, hash_of(name->text), 0);
+	sort_by_age(name);
 	log->spool->number = name->number > log->spool->number ? name->number : log->spool->number;
 	return name;
 }
 
-static void destroy(struct spool_log *log, struct spool_name *name)
+static void destroy(struct spool_name *name)
 {
-	size_t place = place_from(log, name->number);
-	while (all_of(log)[place] != name)
-		place++;
-	log->names.size -= sizeof(struct spool_name *);
-	memmove(all_of(log) + place, all_of(log) + place + 1, (count_of(log) - place) * sizeof(struct spool_name *));
+	sorted_remove(&name->by_number);
+	sorted_remove(&name->by_text);
+	sorted_remove(&name->by_age);
 	pool_release(&name->charge);
 	free(name);
 }
 
 void names_clear(struct spool_log *log)
 {
-	while (count_of(log) > 0)
-		destroy(log, all_of(log)[count_of(log) - 1]);
-	buffer_finish(&log->names);
+	for (struct spool_name *name; (name = names_from(log, 0)) != NULL;)
+		destroy(name);
 }
 
-void names_save(struct spool_log *log, const struct spool_name *name)
+void names_save(struct spool_log *log, struct spool_name *name)
 {
 	char text[DIRECTORY_TEXT_SIZE];
 	(void)snprintf(text, sizeof text, "%" PRIu64 " %u %u %u %" PRIu64, name->number, (unsigned)name->uid,
 	               (unsigned)name->gid, (unsigned)name->mode, name->time_ns);
 	if (!name->is_removed)
 		known_change_link(log, name->text, text, NULL);
+	sort_by_age(name);
 }
 
 bool names_parse(const char *text, struct spool_name *name)
@@ -106,11 +108,12 @@ bool names_parse(const char *text, struct spool_name *name)
 	return true;
 }
 
-static void forget(struct spool_log *log, struct spool_name *name)
+static void forget(struct spool_name *name)
 {
 	name->is_removed = true;
+	sorted_remove(&name->by_text);
 	if (name->open_count == 0)
-		destroy(log, name);
+		destroy(name);
 }
 
 void names_rename(struct spool_log *log, struct spool_name *name, const char *to)
@@ -119,43 +122,42 @@ void names_rename(struct spool_log *log, struct spool_name *name, const char *to
 	if (replaced == name)
 		return;
 	if (replaced != NULL)
-		forget(log, replaced);
+		forget(replaced);
 	known_change_link(log, name->text, NULL, to);
 	(void)snprintf(name->text, sizeof name->text, "%s", to);
+	sorted_put(&log->name_texts, &name->by_text, hash_of(name->text), 0);
 }
 
 void names_remove(struct spool_log *log, struct spool_name *name)
 {
 	known_change_link(log, name->text, NULL, NULL);
-	forget(log, name);
+	forget(name);
 }
 
 void names_close(struct spool_log *log, struct spool_name *name)
 {
 	if (--name->open_count == 0 && name->is_removed)
-		destroy(log, name);
+		destroy(name);
+	else
+		sort_by_age(name);
+	if (log->about.is_gone)
+		spool_visit(log, 0);
 }
 
 /* A program that rotates and never removes must not get stuck, and its old files are empty. */
 int names_make_room(struct spool *spool, uid_t uid)
 {
 	const struct pool_user user = user_of(spool, uid);
-	struct spool_log *found_log = NULL;
-	struct spool_name *found = NULL;
 	if (pool_allows(&spool->names, &user, 1))
 		return 0;
-	for (struct spool_log *log = TAILQ_FIRST(&spool->logs); log != NULL; log = TAILQ_NEXT(log, in_spool))
-		for (size_t place = 0; place < count_of(log); place++) {
-			struct spool_name *const name = all_of(log)[place];
-			if (name->uid == uid && name->open_count == 0 &&
-			    (found == NULL || name->time_ns < found->time_ns)) {
-				found = name;
-				found_log = log;
-			}
-		}
-	if (found == NULL)
-		return pool_refuse(&spool->names, &user);
-	pool_note(&spool->names, &user);
-	names_remove(found_log, found);
-	return 0;
+	for (struct sorted_node *node; (node = sorted_find(&spool->closed_names, uid)) != NULL;) {
+		struct spool_name *const name = SORTED_ITEM(node, struct spool_name, by_age);
+		sorted_remove(node);
+		if (name->open_count > 0)
+			continue;
+		pool_note(&spool->names, &user);
+		names_remove(name->log, name);
+		return 0;
+	}
+	return pool_refuse(&spool->names, &user);
 }

@@ -5,10 +5,14 @@
 #include "fs/private.h"
 #include "fs/spool/lane.h"
 #include "fs/spool/round.h"
+#include "fs/spool/sorted.h"
 #include "fs/spool/spool.h"
 
 #define SPOOL_USERS_MAX 32U /* whose right to produce a log remembers */
 #define SPOOL_REST_MS 1000U /* without a write, after which looks end. Also between two checks of held lines */
+#define SPOOL_RETRY_MS 100U /* after the first failure of a try, and between two checks for a leader */
+#define SPOOL_STEP_MAX 256U /* queues or logs that one job or one turn of the loop deals with */
+#define SPOOL_READ_TRIES 5U /* after which other lines stop waiting for unreadable ones */
 
 struct spool_log;
 
@@ -22,6 +26,11 @@ struct spool_name {
 	uint32_t open_count;
 	bool is_removed; /* only its open files keep it */
 	struct pool_charge charge;
+	/* Of names.c. */
+	struct spool_log *log;
+	struct sorted_node by_number;
+	struct sorted_node by_text;
+	struct sorted_node by_age;
 	char text[SPOOL_NAME_MAX + 1];
 };
 
@@ -29,7 +38,55 @@ enum queue_state {
 	QUEUE_OPEN,    /* a mount has handles of it */
 	QUEUE_CLOSED,  /* the next look seals it, unless it finds a writer */
 	QUEUE_SEALED,  /* it has its final size, unless an open takes it up again */
-	QUEUE_RETIRED, /* the next round removes it */
+	QUEUE_RETIRED, /* the next save removes it */
+};
+
+/* What counts against the spool's limits. */
+struct amount {
+	uint64_t size;  /* bytes of lines and marks */
+	uint64_t files; /* sealed queues with lines */
+};
+
+/* What one queue or several have. */
+struct tally {
+	uint64_t unsent_size;     /* of queues with lines, those in a batch included */
+	uint64_t damaged_size;    /* the part of that in queues that cannot be read */
+	uint64_t ready_size;      /* the part that a batch may take, or try to read again */
+	struct amount taken;      /* what a drop could free */
+	uint64_t unfinished_size; /* the part of that in lines that must be ended first */
+};
+
+/* A user's queues in all logs. */
+struct account {
+	uid_t uid;
+	struct sorted_node by_uid;
+	uint32_t share_count;
+	struct tally tally;
+	struct sorted droppable;  /* queues, by the time of their oldest line */
+	struct sorted unfinished; /* queues that have only an unfinished line, by the time of its last write */
+	uint64_t ticket;          /* the last that one of its logs has got in spool->senders */
+};
+
+/* A user's queues in one log. */
+struct share {
+	uint64_t user; /* as access_pack gives it */
+	struct account *account;
+	struct sorted_node by_user;
+	uint32_t queue_count;
+	struct tally tally;
+	struct sorted ready; /* queues that a batch may take, by the time of their oldest line */
+	int right;           /* what known_may_send has last said */
+	uint64_t turn;       /* when a batch last took its lines, by the count of spool->step_count */
+};
+
+/* The finding of what is written to a queue. */
+struct queue_look {
+	bool is_awake;    /* looks cover it; otherwise it rests */
+	bool is_sighted;  /* the running look does */
+	bool ends_line;   /* the next one ends its unfinished line */
+	uint64_t rest_ms; /* when it may rest */
+	TAILQ_ENTRY(queue) in_awake;
+	struct sorted_node by_watch;
 };
 
 struct queue {
@@ -40,14 +97,30 @@ struct queue {
 	struct directory_queue file;
 	struct round_extent extent;
 	struct round_standing standing;
-	uint64_t user;     /* for the next round's row: the last user other than root who has opened it */
+	uint64_t user;     /* for the next save's row: the last user other than root who has opened it */
 	uint64_t fresh_ns; /* about when its oldest line was seen, while standing.next_ns is 0 */
 	uint64_t closed_ms;
-	uint64_t opens;  /* counts them, so that a look's result is not taken for a later open's */
-	bool is_adopted; /* writers without a handle may have it open, so no open takes it up again */
-	bool is_unseen;  /* it is from an earlier process, and no look has covered it yet */
-	bool is_missing; /* somebody has removed it from the directory */
-	int right;       /* what known_may_send has last said of its user */
+	uint64_t opens;            /* counts them, so that a look's result is not taken for a later open's */
+	bool is_adopted;           /* writers without a handle may have it open, so no open takes it up again */
+	bool is_unseen;            /* it is from an earlier process, and no look has covered it yet */
+	bool is_missing;           /* somebody has removed it from the directory */
+	const struct round *round; /* that has a copy of its standing, and will change that */
+	bool has_dropped;          /* since the last save */
+	bool is_reread;            /* it is damaged, and due for another try */
+	uint32_t failed_reads;     /* in a row */
+	uint64_t synced;           /* as in struct persist_queue */
+	uint64_t freed;
+	struct sorted_node by_number;  /* in the spool */
+	struct sorted_node in_numbers; /* of the log */
+	struct sorted_node by_name;
+	struct sorted_node by_node;
+	/* Of shares.c. */
+	struct share *share;
+	struct tally tally;
+	struct sorted_node in_share;
+	struct sorted_node in_account;
+	struct sorted_node in_sealed;
+	struct queue_look look;
 	/* While it is open. */
 	struct fs *holder;
 	uint64_t node; /* the number of its name; it stays after the close */
@@ -68,30 +141,37 @@ struct about {
 	char name[SERVICE_LOG_NAME_SIZE];
 };
 
-/* The finding of what is written to a log's queues. */
-struct log_look {
-	int watch;        /* inotify's; 0: none */
-	bool is_whole;    /* the next look also checks that sealed queues still exist */
-	uint64_t next_ms; /* TIMER_NEVER while it rests */
-	uint64_t rest_ms; /* when it may rest */
-};
-
 /* The sending of a log's lines. */
 struct log_sender {
 	struct progress progress;
 	struct buffer pieces;
-	struct round_drop drop; /* for the next round */
-	struct sending *round;  /* that is running */
-	struct sending *append; /* that the service has, or whose answer waits for the end of `round` */
+	struct sending *round;  /* that is being made */
+	struct saving *save;    /* that is running; never beside a round */
+	struct sending *append; /* that the service has, or whose answer waits for the end of a drop */
+	bool is_dropping;       /* the running drop has some of its queues */
+	struct amount unsaved;  /* what was dropped since the last save began */
 	bool is_dirty;          /* the progress differs from what is saved */
 	bool is_unsure;         /* an earlier try of the batch may have stored it */
 	bool is_behind;         /* the last batch was full */
-	bool has_failed;        /* the last round has */
+	bool has_failed;        /* the last save has */
+	uint32_t failed_reads;  /* of the batch, in a row */
 	int refusal;            /* of the last try */
 	uint64_t batch_ms;      /* no new batch before then, unless it is full */
 	uint64_t retry_ms;      /* no try before then */
 	uint64_t backoff_ms;
-	uint64_t round_ms; /* no round before then, because the last one has failed */
+	uint64_t save_ms;   /* no save before then, because the last one has failed */
+	uint64_t retire_ms; /* when a save has a queue to remove; TIMER_NEVER: none */
+	uint64_t reread_ms; /* when its damaged queues get another try; TIMER_NEVER: none waits for one */
+	struct sorted_node in_senders;
+	struct sorted_node in_savers;
+};
+
+/* The unsent lines of one log or of all. */
+struct unsent {
+	uint64_t waiting_size;
+	uint64_t held_size;
+	const char *hold; /* the cause for some of those */
+	uid_t holder;
 };
 
 /* A log whose spool/ has been used. */
@@ -100,17 +180,30 @@ struct spool_log {
 	TAILQ_ENTRY(spool_log) in_spool;
 	char folder[DIRECTORY_FOLDER_SIZE];
 	struct about about;
-	bool is_nameless;                 /* its description could not be read */
-	bool was_present;                 /* the service has known it in this process */
-	uint64_t absent_ms;               /* since when a service that should know it does not; 0: it does */
-	struct buffer names;              /* pointers to struct spool_name, by their numbers */
+	bool is_nameless;         /* its description could not be read */
+	bool was_present;         /* the service has known it in this process */
+	uint64_t absent_ms;       /* since when a service that should know it does not; 0: it does */
+	bool can_flush;           /* it has lines that a stop could still send */
+	struct sorted_node by_id; /* its keys are the slot and the id */
+	struct sorted_node by_name;
+	struct sorted_node by_due;
+	struct sorted names;              /* by their numbers */
+	struct sorted name_texts;         /* by the hashes of their texts, without the removed ones */
 	TAILQ_HEAD(queues, queue) queues; /* by their numbers */
-	struct log_look look;
+	struct sorted queue_numbers;
+	struct sorted queue_names; /* by the hashes of their names, and their numbers */
+	struct sorted open_queues; /* by their nodes */
+	struct sorted
+		sealed_queues; /* that have lines for a new batch, by a hash of user and name, and their numbers */
+	struct sorted shares;  /* by their users */
 	struct log_sender sender;
 	/* Of report.c. */
-	const char *told_hold;
+	struct unsent unsent;
+	struct sorted_node by_age; /* of the oldest line that waits */
 	struct progress_loss untold;
 	uid_t untold_uid;
+	const char *untold_reason;
+	struct observe_limit holes;
 	uint64_t tell_ms;
 };
 
@@ -120,30 +213,74 @@ enum spool_phase {
 	SPOOL_STOPPING, /* it neither looks nor sends, and only saves its progress */
 };
 
+/* Of look.c. */
+struct spool_look {
+	int inotify; /* -1: none, so queues with writers never rest */
+	uv_poll_t poll;
+	bool is_running;
+	bool is_flushing;          /* a stop still needs its last sweep */
+	TAILQ_HEAD(, queue) awake; /* the one that was looked at longest ago first */
+	size_t awake_count;
+	size_t left_count;     /* of those, that the present sweep has yet to cover */
+	uint64_t sweep_ms;     /* when the last sweep began */
+	struct sorted watches; /* queues, by inotify's numbers */
+	uint64_t patrol_ms;    /* when it next checks that queues with lines still exist */
+	uint64_t patrol_number;
+};
+
+/* Of quota.c. */
+struct spool_quota {
+	uint64_t size;      /* of fs_options; UINT64_MAX: no limit */
+	uint64_t keep_free; /* bytes of the disk that a member needs */
+	uint64_t margin;    /* further free bytes that the spool leaves */
+	uint64_t room;      /* what the queues may take of the disk, by its free space at the last look */
+	uint64_t files_max;
+	struct amount unsaved; /* what was dropped, but may not show in the disk's free space yet */
+	struct dropping *drop; /* that is running */
+	uint64_t drop_ms;      /* none before then, because the last one has freed nothing */
+	uint64_t excess;       /* at the start of the last drop, if the spool has been full since */
+	uint64_t rush_ms;      /* until then, a writer counts as very fast */
+};
+
 struct spool {
 	uv_loop_t *loop;
 	struct service *service;
 	const struct auth_policy *auth;
 	struct directory dir;
 	char *path;
-	uint64_t size;      /* of fs_options */
-	uint64_t keep_free; /* bytes of the disk that a member needs */
 	LIST_HEAD(, spool_mount) mounts;
-	TAILQ_HEAD(, spool_log) logs; /* the one that was served longest ago first */
+	TAILQ_HEAD(, spool_log) logs; /* the one that the patrol has visited longest ago first */
+	size_t log_count;
+	struct sorted log_ids;
+	struct sorted log_names; /* by their hashes */
+	struct sorted queues;    /* by their numbers */
+	struct sorted accounts;  /* by their users */
+	struct tally tally;
 	struct pool names;
-	uint64_t number; /* the highest of any name or queue */
+	struct sorted closed_names; /* by their owners and times. Some may be open again */
+	uint64_t number;            /* the highest of any name or queue */
 
 	struct lane calls; /* in order: whatever a caller waits for, except syncs; looks; all changes of links */
-	struct lane syncs; /* rounds, and callers' syncs */
+	struct lane reads; /* rounds that make batches */
+	struct lane drops; /* those that drop lines, which must not wait for anything else */
+	struct lane syncs; /* saves, and callers' syncs */
 	uv_timer_t timer;
 	uint64_t due_ms;
+	bool is_advancing;
+	struct sorted due_logs; /* by the time of their next visit */
+	size_t patrol_count;    /* logs that the patrol has yet to visit */
+	uint64_t patrol_ms;     /* when it last went on */
 	struct service_watch watch;
-	int inotify; /* -1: none, so looks never rest */
-	uv_poll_t poll;
-	bool is_looking;
+	struct spool_look look;
+	struct spool_quota quota;
 
-	uint64_t room;  /* what the queues may take in all, by the disk's free space at the last look */
-	uint64_t usage; /* what they count for, as of quota_plan */
+	struct unsent unsent;
+	struct sorted waiting_logs; /* by the time of their oldest line that waits */
+	struct sorted senders;      /* logs that wait to begin a batch, by their tickets */
+	uint64_t ticket;            /* of the last one that began */
+	struct sorted savers;       /* logs that wait to begin a save, by the time since when */
+	uint32_t saving_count;      /* of the saves that they have begun */
+	uint64_t step_count;        /* of all batches */
 	struct service_patience patience;
 	size_t sending_size; /* bytes of the batches that are being made or appended */
 	uint32_t sending_count;
@@ -152,7 +289,7 @@ struct spool {
 
 	enum spool_phase phase;
 	uint64_t stop_ms;
-	bool needs_look; /* the last one, for a flush */
+	size_t flush_count; /* logs with can_flush */
 	unsigned open_handles;
 	void (*done)(void *arg);
 	void *done_arg;
@@ -171,8 +308,9 @@ struct spool_file {
 
 /* The spool of this thread's mounts, or NULL. */
 struct spool *spool_of_thread(void);
-/* Has the spool go through all its logs at that time of the loop's clock at the latest. */
+/* Has the spool go on at that time of the loop's clock at the latest; and also visit a log, to see what it needs. */
 void spool_wake(struct spool *spool, uint64_t due_ms);
+void spool_visit(struct spool_log *log, uint64_t due_ms);
 /* A number above all others of this spool, also those of removed names. */
 uint64_t spool_number(struct spool *spool);
 
@@ -191,6 +329,9 @@ bool known_review(struct spool_log *log, const struct service_state *state);
 void known_tidy(struct spool_log *log);
 /* Gives the description of the log with that id, and its struct or NULL. -ESTALE: there is no such log. */
 int known_find(struct spool *spool, uint32_t id, struct about *about, struct spool_log **log);
+/* The log with the lowest slot from this one on, also one that is gone; and the one after a log. NULL at the end. */
+struct spool_log *known_first(const struct spool *spool, uint32_t slot);
+struct spool_log *known_next(const struct spool_log *log);
 /* The log of that name which the spool knows, but the service does not yet; or NULL. */
 struct spool_log *known_named(struct spool *spool, const char *name);
 /* Saves the description, later. */
@@ -214,9 +355,11 @@ struct spool_name *names_from(const struct spool_log *log, uint64_t number);
 struct spool_name *names_add(struct spool_log *log, const struct spool_name *model);
 /* Makes room for a further name of that user. Returns 0, or the limit's refusal. */
 int names_make_room(struct spool *spool, uid_t uid);
-void names_save(struct spool_log *log, const struct spool_name *name);
+void names_save(struct spool_log *log, struct spool_name *name);
 void names_rename(struct spool_log *log, struct spool_name *name, const char *to);
 void names_remove(struct spool_log *log, struct spool_name *name);
+/* Notes a write, without saving that. */
+void names_touch(struct spool_name *name, uint64_t time_ns);
 /* One open file less. */
 void names_close(struct spool_log *log, struct spool_name *name);
 void names_clear(struct spool_log *log);
@@ -227,7 +370,9 @@ bool names_parse(const char *text, struct spool_name *name);
 
 /* Adds a closed queue to the log. NULL: no memory. */
 struct queue *queues_add(struct spool_log *log, uint64_t number, uint64_t user, const char *name);
-struct queue *queues_find(const struct spool_log *log, uint64_t number);
+struct queue *queues_find(const struct spool *spool, uint64_t number);
+/* The log's last queue of that name below that number, or NULL. */
+struct queue *queues_before(const struct spool_log *log, const char *name, uint64_t number);
 /* Gives the queue for an open of that name: the one of the user's other open files, a closed one, or a new one. */
 struct queue *queues_choose(struct fs *fs, struct spool_log *log, const struct spool_name *name, uint64_t user);
 /* Attach a handle, and detach it. is_released: the kernel has closed the file, so it has no writer any more. */
@@ -246,40 +391,90 @@ uint64_t queues_next_ns(const struct queue *queue);
 int32_t queues_open_backing(int device, int fd);
 void queues_close_backing(int device, int32_t backing);
 
+/* ---- shares.c ---- */
+
+/* Brings all sums and orders up to date, and has the log visited. Call it after any change of a queue's state, extent,
+ * standing or user. It can fail only for a new queue: -ENOMEM. */
+int shares_update(struct queue *queue);
+void shares_remove(struct queue *queue);
+/* The sealed queue of the same user and name whose lines must be sent before this one's, or NULL. */
+struct queue *shares_older(const struct queue *queue);
+/* The log's first share, and the one after a share. NULL at the end. */
+struct share *shares_first(const struct spool_log *log);
+struct share *shares_next(const struct share *share);
+
 /* ---- look.c ---- */
 
 void look_init(struct spool *spool);
-/* Starts looking at a log, if it rests. */
-void look_stir(struct spool_log *log);
-/* Starts a look at the logs that are due, unless one is running. */
+/* Has looks cover a queue until it has been quiet for a while. */
+void look_stir(struct queue *queue);
+/* For a queue that leaves its log. */
+void look_forget(struct queue *queue);
+/* Starts a look if one is due, unless one is running. */
 void look_plan(struct spool *spool);
+/* Whether the last sweep of a stop is over. */
+bool look_is_done(const struct spool *spool);
+
+/* ---- copies.c: a round's copies of queues, each of which counts as a use ---- */
+
+/* Each fills in the round's queues: for a new batch, for the batch that the log has, and for a drop. -ENOMEM. */
+[[nodiscard]] int copies_for_batch(struct round *round, struct spool_log *log);
+[[nodiscard]] int copies_for_repeat(struct round *round, struct spool_log *log);
+[[nodiscard]] int copies_for_drop(struct round *round, struct account *account);
+struct queue *copies_queue(const struct round_queue *copy);
+/* Takes over how far the round has got in a queue that is still in its log, and what it found there. */
+void copies_take(const struct round_queue *copy);
+/* Ends the uses, and empties the list. */
+void copies_release(struct round *round);
 
 /* ---- sending.c ---- */
 
-/* Starts a round for the log if it needs one, or asks to be woken. is_ready: as known_review returns it. */
-void sending_advance(struct spool_log *log, const struct service_state *state, bool is_ready);
+/* Lines the log up for a batch if it needs one, or asks for another visit. */
+void sending_review(struct spool_log *log);
+/* Begins batches for the logs whose turn it is. */
+void sending_plan(struct spool *spool, const struct service_state *state);
+/* Acts on an answer that has waited for the end of a drop. */
+void sending_resume(struct spool_log *log);
 /* Whether the log has lines that could be sent now. */
 bool sending_has_lines(const struct spool_log *log);
-/* Why the queue's lines cannot be sent until somebody acts, as a static sentence; or NULL. */
-const char *sending_hold(const struct queue *queue);
+/* Why the share's lines cannot be sent until somebody acts, as a static sentence; or NULL. */
+const char *sending_hold(const struct spool_log *log, const struct share *share);
 /* Limits how long the appends that are under way may still take. */
 void sending_hurry(struct spool *spool);
 
+/* ---- saving.c ---- */
+
+/* Lines the log up for a save if it needs one, or asks for another visit. */
+void saving_review(struct spool_log *log);
+/* Begins saves for the logs whose turn it is. */
+void saving_plan(struct spool *spool);
+/* Begins one at once. Calls done(arg, status) later, unless it returns -ENOMEM. */
+[[nodiscard]] int saving_start(struct spool_log *log, void (*done)(void *arg, int status), void *arg);
+/* When a save may remove the queue; TIMER_NEVER: not as it is. */
+uint64_t saving_retire_ms(const struct queue *queue);
+/* Whether a save would free some of its bytes. */
+bool saving_frees(const struct queue *queue);
+
 /* ---- quota.c ---- */
 
-/* What the queues may take, by the spool's size and its disk. */
+struct statvfs;
+
+/* The bytes that the queues may take, by the spool's size and its disk. */
 uint64_t quota_limit(const struct spool *spool);
-/* Notes the disk's free bytes and size. */
-void quota_note_disk(struct spool *spool, uint64_t free_size, uint64_t disk_size);
-/* Adds up the usage. Beyond the limit, orders a drop from one log's next round, unless one is ordered already. */
+/* Notes the state of the disk. `before` is the quota from before that was measured. */
+void quota_note_disk(struct spool *spool, const struct statvfs *disk, const struct spool_quota *before);
+/* Beyond a limit, ends lines or starts a drop, unless one is running. */
 void quota_plan(struct spool *spool);
 
 /* ---- report.c ---- */
 
-/* Sets the metrics, and sends the events that are due. */
+/* Adds up the log's unsent lines, and sends its events that are due. */
+void report_log(struct spool_log *log);
+/* Sets the metrics. */
 void report_update(struct spool *spool);
-/* Counts dropped lines. Their event follows. */
-void report_loss(struct spool_log *log, const struct progress_loss *loss, uid_t uid);
+/* Counts dropped lines. Their event follows; its reason is a static sentence. */
+void report_loss(struct spool_log *log, const struct progress_loss *loss, uid_t uid, const char *reason);
+void report_hole(const struct queue *queue, uint64_t size);
 void report_repeat(const struct spool_log *log, uint64_t lines, const char *reason);
 /* Something in the directory has failed: `action` says what, as in "cannot sync". */
 void report_failure(struct spool *spool, const char *path, const char *action, int error);

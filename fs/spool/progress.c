@@ -129,18 +129,18 @@ static int read_state(const struct directory *dir, const char *folder, unsigned 
 	return rc == 0 && bytes->size != size ? -EBADMSG : rc;
 }
 
-/* Takes the state in these bytes if it is newer than the one at hand. A file that was never saved has only zeros,
- * or after a power cut nothing. */
+/* Takes the state in these bytes if it is newer than the one at hand. -ENODATA for a file that seems never to have been
+ * saved: it has only zeros, or after a power cut nothing. */
 static int take_newer(const struct buffer *bytes, struct progress *progress, struct buffer *pieces, struct buffer *rows)
 {
 	static const struct head unwritten;
 	struct buffer older[2] = {{0}, {0}};
 	struct head head;
 	if (bytes->size < sizeof head)
-		return bytes->size == 0 ? 0 : -EBADMSG;
+		return bytes->size == 0 ? -ENODATA : -EBADMSG;
 	memcpy(&head, bytes->data, sizeof head);
 	if (memcmp(&head, &unwritten, sizeof head) == 0)
-		return 0;
+		return -ENODATA;
 	if (head.progress.sequence > progress->sequence)
 		return progress_decode(bytes->data, bytes->size, progress, pieces, rows);
 	const int rc = progress_decode(bytes->data, bytes->size, &head.progress, &older[0], &older[1]);
@@ -152,7 +152,8 @@ static int take_newer(const struct buffer *bytes, struct progress *progress, str
 int progress_load(const struct directory *dir, const char *folder, struct progress *progress, struct buffer *pieces,
                   struct buffer *rows)
 {
-	int outcome = 0;
+	bool is_damaged = false;
+	bool has_blank = false;
 	*progress = (struct progress){0};
 	for (unsigned slot = 0; slot < 2; slot++) {
 		struct buffer bytes = {0};
@@ -160,9 +161,11 @@ int progress_load(const struct directory *dir, const char *folder, struct progre
 		if (rc == 0)
 			rc = take_newer(&bytes, progress, pieces, rows);
 		buffer_finish(&bytes);
-		if (rc != 0 && rc != -EBADMSG)
+		if (rc != 0 && rc != -EBADMSG && rc != -ENODATA)
 			return rc;
-		outcome = rc != 0 ? PROGRESS_DAMAGED : outcome;
+		is_damaged = is_damaged || rc == -EBADMSG;
+		has_blank = has_blank || rc == -ENODATA;
 	}
-	return outcome;
+	/* Two saves have written both files. */
+	return is_damaged || (has_blank && progress->sequence >= 2) ? PROGRESS_DAMAGED : 0;
 }

@@ -1,5 +1,7 @@
 #include "fs/spool/private.h"
 
+#include "base/hash/hash.h"
+
 #include <sys/ioctl.h>
 
 #define REUSE_SIZE_MAX (16U << 20) /* a larger queue is not opened again, since `ulimit -f` counts its freed bytes */
@@ -25,31 +27,46 @@ void queues_close_backing(int device, int32_t backing)
 		ioctl(device, BACKING_CLOSE, &backing);
 }
 
+static uint64_t hash_of(const char *name)
+{
+	return hash_name(0, name, strlen(name));
+}
+
 struct queue *queues_add(struct spool_log *log, uint64_t number, uint64_t user, const char *name)
 {
 	struct queue *const queue = malloc(sizeof *queue);
-	struct queue *before = TAILQ_LAST(&log->queues, queues);
+	struct queue *const before = SORTED_ITEM(sorted_below(&log->queue_numbers, number, 0), struct queue,
+	                                         in_numbers);
 	if (queue == NULL)
 		return NULL;
 	*queue = (struct queue){.log = log, .uses = 1, .state = QUEUE_CLOSED, .user = user};
 	queue->standing.row = (struct progress_row){.number = number, .user = user};
 	directory_name_queue(&queue->file, log->folder, number, user, name);
-	while (before != NULL && before->file.number > number)
-		before = TAILQ_PREV(before, queues, in_log);
+	if (shares_update(queue) != 0) {
+		free(queue);
+		return NULL;
+	}
 	if (before != NULL)
 		TAILQ_INSERT_AFTER(&log->queues, before, queue, in_log);
 	else
 		TAILQ_INSERT_HEAD(&log->queues, queue, in_log);
+	sorted_put(&log->queue_numbers, &queue->in_numbers, number, 0);
+	sorted_put(&log->queue_names, &queue->by_name, hash_of(name), number);
+	sorted_put(&log->spool->queues, &queue->by_number, number, 0);
 	log->spool->number = number > log->spool->number ? number : log->spool->number;
 	return queue;
 }
 
-struct queue *queues_find(const struct spool_log *log, uint64_t number)
+struct queue *queues_find(const struct spool *spool, uint64_t number)
 {
-	struct queue *queue = TAILQ_FIRST(&log->queues);
-	while (queue != NULL && queue->file.number != number)
-		queue = TAILQ_NEXT(queue, in_log);
-	return queue;
+	return SORTED_ITEM(sorted_find(&spool->queues, number), struct queue, by_number);
+}
+
+struct queue *queues_before(const struct spool_log *log, const char *name, uint64_t number)
+{
+	struct queue *const queue = SORTED_ITEM(sorted_below(&log->queue_names, hash_of(name), number), struct queue,
+	                                        by_name);
+	return queue != NULL && strcmp(queue->file.name, name) == 0 ? queue : NULL;
 }
 
 static bool may_reuse(const struct queue *queue, uint64_t user)
@@ -63,13 +80,13 @@ static bool may_reuse(const struct queue *queue, uint64_t user)
  * taken up again, or its new lines would pass those of the others. */
 struct queue *queues_choose(struct fs *fs, struct spool_log *log, const struct spool_name *name, uint64_t user)
 {
-	struct queue *newest = NULL;
-	for (struct queue *queue = TAILQ_FIRST(&log->queues); queue != NULL; queue = TAILQ_NEXT(queue, in_log)) {
+	struct queue *const newest = queues_before(log, name->text, UINT64_MAX);
+	for (struct sorted_node *node = sorted_find(&log->open_queues, name->number);
+	     node != NULL && node->major == name->number; node = sorted_next(node)) {
+		struct queue *const queue = SORTED_ITEM(node, struct queue, by_node);
 		if (queue->state == QUEUE_OPEN && queue->holder == fs && queue->node == name->number &&
 		    (uid_t)queue->user == (uid_t)user && !queue->is_shared)
 			return queue;
-		if (strcmp(queue->file.name, name->text) == 0)
-			newest = queue;
 	}
 	if (newest != NULL && may_reuse(newest, user))
 		return newest;
@@ -92,6 +109,8 @@ void queues_attach(struct queue *queue, struct spool_file *file)
 		queue->user = opener;
 		queue->log->sender.is_dirty = true;
 	}
+	sorted_put(&queue->log->open_queues, &queue->by_node, queue->node, queue->file.number);
+	shares_update(queue);
 }
 
 void queues_detach(struct spool_file *file, bool is_released)
@@ -105,7 +124,8 @@ void queues_detach(struct spool_file *file, bool is_released)
 		queue->holder = NULL;
 		queue->state = QUEUE_CLOSED;
 		queue->closed_ms = uv_now(file->log->spool->loop);
-		look_stir(file->log);
+		sorted_remove(&queue->by_node);
+		look_stir(queue);
 	}
 	queues_drop(queue);
 }
@@ -118,6 +138,12 @@ void queues_drop(struct queue *queue)
 
 void queues_remove(struct queue *queue)
 {
+	shares_remove(queue);
+	look_forget(queue);
+	sorted_remove(&queue->by_number);
+	sorted_remove(&queue->in_numbers);
+	sorted_remove(&queue->by_name);
+	sorted_remove(&queue->by_node);
 	TAILQ_REMOVE(&queue->log->queues, queue, in_log);
 	queue->log = NULL;
 	queues_drop(queue);

@@ -14,37 +14,41 @@
 #define STATUS_LOGS_MAX 4U /* with a line of their own in the status */
 #define SECOND_NS UINT64_C(1000000000)
 
-/* The unsent lines of one log or of all. */
-struct sum {
-	uint64_t waiting_size;
-	uint64_t oldest_ns; /* of those that wait; UINT64_MAX: none does */
-	uint64_t held_size;
-	const char *hold; /* the cause for some of those */
-	uid_t holder;
-};
-
-static void add_up(struct sum *sum, const struct spool_log *log)
-{
-	const struct progress_piece *const first = log->sender.pieces.size > 0 ? log->sender.pieces.data : NULL;
-	for (const struct queue *queue = TAILQ_FIRST(&log->queues); queue != NULL; queue = TAILQ_NEXT(queue, in_log)) {
-		if (!queues_has_lines(queue))
-			continue;
-		const bool is_in_batch = queue->standing.row.batch_size > 0 && first != NULL;
-		if (sending_hold(queue) != NULL) {
-			sum->held_size += queues_unsent(queue);
-			sum->hold = sending_hold(queue);
-			sum->holder = (uid_t)queue->user;
-		} else {
-			sum->waiting_size += queues_unsent(queue);
-			sum->oldest_ns = MIN(sum->oldest_ns, is_in_batch ? first->time_ns : queues_next_ns(queue));
-		}
-	}
-}
-
-static uint64_t age_s(const struct sum *sum)
+/* The age of the oldest line that waits in the log, which may be NULL. */
+static uint64_t age_s(const struct spool_log *log)
 {
 	const uint64_t now_ns = clock_ns(CLOCK_REALTIME);
-	return sum->oldest_ns < now_ns ? (now_ns - sum->oldest_ns) / SECOND_NS : 0;
+	return log != NULL && log->by_age.set != NULL && log->by_age.major < now_ns
+	               ? (now_ns - log->by_age.major) / SECOND_NS
+	               : 0;
+}
+
+static void add_up(struct spool_log *log)
+{
+	const struct progress_piece *const first = log->sender.pieces.size > 0 ? log->sender.pieces.data : NULL;
+	struct unsent *const all = &log->spool->unsent;
+	struct unsent sum = {0};
+	uint64_t oldest_ns = first != NULL ? first->time_ns : UINT64_MAX;
+	for (const struct share *share = shares_first(log); share != NULL; share = shares_next(share)) {
+		const char *const hold = sending_hold(log, share);
+		const uint64_t held_size = hold != NULL ? share->tally.unsent_size : share->tally.damaged_size;
+		const struct sorted_node *const oldest = sorted_first(&share->ready);
+		sum.held_size += held_size;
+		sum.waiting_size += share->tally.unsent_size - held_size;
+		if (held_size > 0) {
+			sum.hold = hold != NULL ? hold : "their file cannot be read";
+			sum.holder = (uid_t)share->user;
+		}
+		if (oldest != NULL && held_size < share->tally.unsent_size)
+			oldest_ns = MIN(oldest_ns, oldest->major);
+	}
+	all->waiting_size += sum.waiting_size - log->unsent.waiting_size;
+	all->held_size += sum.held_size - log->unsent.held_size;
+	log->unsent = sum;
+	if (sum.waiting_size > 0)
+		sorted_put(&log->spool->waiting_logs, &log->by_age, oldest_ns, 0);
+	else
+		sorted_remove(&log->by_age);
 }
 
 /* ---- Events ---- */
@@ -67,22 +71,33 @@ static void tell_loss(struct spool_log *log)
 	observe_event(OBSERVE_ERROR, "spool_lost", OBSERVE_TEXT("log", log->about.name),
 	              OBSERVE_TEXT("file", log->untold.name), OBSERVE_NUMBER("uid", log->untold_uid),
 	              OBSERVE_NUMBER("lines", log->untold.lines), OBSERVE_NUMBER("bytes", log->untold.size),
-	              OBSERVE_NUMBER("limit", quota_limit(log->spool)));
-	warn(log, log->untold_uid, 0, "this user's oldest lines were dropped",
-	     "the spool is full; read status/spool, or raise --spool-size");
+	              OBSERVE_NUMBER("limit", quota_limit(log->spool)), OBSERVE_TEXT("reason", log->untold_reason));
+	warn(log, log->untold_uid, 0, "this user's oldest lines were dropped", log->untold_reason);
 	log->untold = (struct progress_loss){0};
 	log->tell_ms = uv_now(log->spool->loop) + TELL_MS;
 }
 
-void report_loss(struct spool_log *log, const struct progress_loss *loss, uid_t uid)
+void report_loss(struct spool_log *log, const struct progress_loss *loss, uid_t uid, const char *reason)
 {
 	if (loss->lines == 0)
 		return;
-	if (log->untold.lines > 0 && log->untold_uid != uid)
+	if (log->untold.lines > 0 && (log->untold_uid != uid || log->untold_reason != reason))
 		tell_loss(log);
 	observe_add(OBSERVE_SPOOL_LOST, loss->lines);
 	progress_add_loss(&log->untold, loss);
 	log->untold_uid = uid;
+	log->untold_reason = reason;
+}
+
+void report_hole(const struct queue *queue, uint64_t size)
+{
+	struct spool_log *const log = queue->log;
+	warn(log, (uid_t)queue->user, 2, "a hole in a file was skipped, with the lines that it cut",
+	     "a program has forced a position, or the spool's folder is damaged");
+	if (observe_limit_allows(&log->holes, uv_now(log->spool->loop), TELL_MS))
+		observe_event(OBSERVE_WARNING, "spool_hole", OBSERVE_TEXT("log", log->about.name),
+		              OBSERVE_TEXT("file", queue->file.name), OBSERVE_NUMBER("uid", (uid_t)queue->user),
+		              OBSERVE_NUMBER("bytes", size));
 }
 
 void report_repeat(const struct spool_log *log, uint64_t lines, const char *reason)
@@ -99,35 +114,30 @@ void report_failure(struct spool *spool, const char *path, const char *action, i
 		              OBSERVE_TEXT("error", strerror(-error)));
 }
 
-static void tell_of_log(struct spool_log *log)
+void report_log(struct spool_log *log)
 {
-	struct sum sum = {.oldest_ns = UINT64_MAX};
-	add_up(&sum, log);
-	if (sum.hold != NULL && sum.hold != log->told_hold) {
+	const char *const told_hold = log->unsent.hold;
+	const struct unsent *const sum = &log->unsent;
+	add_up(log);
+	if (sum->hold != NULL && sum->hold != told_hold) {
 		observe_event(OBSERVE_WARNING, "spool_held", OBSERVE_TEXT("log", log->about.name),
-		              OBSERVE_TEXT("folder", log->folder), OBSERVE_NUMBER("uid", sum.holder),
-		              OBSERVE_TEXT("reason", sum.hold));
-		warn(log, sum.holder, 1, "lines stay in the spool", sum.hold);
+		              OBSERVE_TEXT("folder", log->folder), OBSERVE_NUMBER("uid", sum->holder),
+		              OBSERVE_TEXT("reason", sum->hold));
+		warn(log, sum->holder, 1, "lines stay in the spool", sum->hold);
 	}
-	log->told_hold = sum.hold;
 	if (log->untold.lines > 0 && (uv_now(log->spool->loop) >= log->tell_ms || log->spool->phase != SPOOL_RUNNING))
 		tell_loss(log);
 	else if (log->untold.lines > 0)
-		spool_wake(log->spool, log->tell_ms);
+		spool_visit(log, log->tell_ms);
 }
 
 void report_update(struct spool *spool)
 {
-	struct sum sum = {.oldest_ns = UINT64_MAX};
-	for (struct spool_log *log = TAILQ_FIRST(&spool->logs); log != NULL; log = TAILQ_NEXT(log, in_spool)) {
-		tell_of_log(log);
-		add_up(&sum, log);
-	}
-	observe_set(OBSERVE_SPOOL_BYTES, (int64_t)sum.waiting_size);
-	observe_set(OBSERVE_SPOOL_SECONDS, (int64_t)age_s(&sum));
-	observe_set(OBSERVE_SPOOL_HELD_BYTES, (int64_t)sum.held_size);
-	if (sum.waiting_size + sum.held_size > 0)
-		spool_wake(spool, uv_now(spool->loop) + SPOOL_REST_MS);
+	const struct spool_log *const oldest = SORTED_ITEM(sorted_first(&spool->waiting_logs), struct spool_log,
+	                                                   by_age);
+	observe_set(OBSERVE_SPOOL_BYTES, (int64_t)spool->unsent.waiting_size);
+	observe_set(OBSERVE_SPOOL_SECONDS, (int64_t)age_s(oldest));
+	observe_set(OBSERVE_SPOOL_HELD_BYTES, (int64_t)spool->unsent.held_size);
 }
 
 /* ---- Status ---- */
@@ -166,9 +176,15 @@ static void add_mode(const struct spool *spool, char text[static SPOOL_STATUS_SI
 		add_line(text, "below level 3, records have no attributes, and a batch can repeat after a crash");
 	else if (state.level != 0 && state.id_window_ms == 0)
 		add_line(text, "ids are off, so a batch can repeat after a crash; turn them on with 'clog ids on'");
-	if (quota_limit(spool) < spool->size)
-		add_line(text, "its disk has room for only %" PRIu64 " of its %" PRIu64 " bytes", quota_limit(spool),
-		         spool->size);
+	/* Without a size, that matters only once the lines have taken a good part of it. */
+	const uint64_t limit = quota_limit(spool);
+	if (limit < spool->quota.size && spool->quota.size != UINT64_MAX)
+		add_line(text, "its disk has room for only %" PRIu64 " of its %" PRIu64 " bytes", limit,
+		         spool->quota.size);
+	else if (limit < spool->quota.size && (spool->tally.taken.size > limit / 2 || limit > spool->quota.room))
+		add_line(text,
+		         "its disk has room for only %" PRIu64 " bytes of lines; beyond that, the oldest are dropped",
+		         limit);
 }
 
 const char *spool_status(void)
@@ -181,14 +197,13 @@ const char *spool_status(void)
 		return text;
 	add_mode(spool, text);
 	for (const struct spool_log *log = TAILQ_FIRST(&spool->logs); log != NULL; log = TAILQ_NEXT(log, in_spool)) {
-		struct sum sum = {.oldest_ns = UINT64_MAX};
-		add_up(&sum, log);
-		const bool waits = age_s(&sum) > 0;
+		const struct unsent sum = log->unsent;
+		const bool waits = age_s(log) > 0;
 		if ((!waits && sum.hold == NULL) || ++count > STATUS_LOGS_MAX)
 			continue;
 		if (waits)
 			add_line(text, "%" PRIu64 " bytes for '%s' have waited for up to %" PRIu64 " s%s%s",
-			         sum.waiting_size, log->about.name, age_s(&sum), log->sender.refusal != 0 ? ": " : "",
+			         sum.waiting_size, log->about.name, age_s(log), log->sender.refusal != 0 ? ": " : "",
 			         log->sender.refusal != 0 ? submit_reason(log->sender.refusal) : "");
 		if (sum.hold != NULL)
 			add_line(text, "%" PRIu64 " bytes for '%s' stay in %s/%s: %s", sum.held_size, log->about.name,

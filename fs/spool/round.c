@@ -10,15 +10,21 @@
 #define LINE_SIZE_MAX SERVICE_RECORD_SIZE_MAX /* with the newline; a longer line is split */
 #define RECORD_OVERHEAD 8U                    /* bytes that a record counts besides its value and attributes */
 #define UTF8_TAIL_MAX 3U
-#define FEW_PIECES 64U /* with which the progress of 500 queues fits in DIRECTORY_STATE_SIZE */
+#define FEW_PIECES 64U            /* with which the progress of 500 queues fits in DIRECTORY_STATE_SIZE */
+#define READ_SIZE_MAX (16U << 20) /* that a batch reads, also of holes and unfinished lines */
+#define DROP_STEPS_MAX 16384U     /* marks that one drop goes through */
 
 /* A pass over lines, which either makes records of them or only counts them. */
 struct pass {
 	struct round *round;
-	bool drops;
-	bool repeats;  /* the pieces are given, so each is taken whole */
-	uint64_t room; /* bytes that it may still take */
-	uint64_t lines;
+	const struct round_drop *drop; /* NULL: it makes records */
+	bool repeats;                  /* the pieces are given, so each is taken whole */
+	uint64_t room;                 /* bytes that it may still take, or the weight that it may still drop */
+	uint64_t lines;                /* of the last piece */
+	uint64_t hole_end;             /* of the hole that has ended the last piece; 0: none has */
+	uint64_t read_size;
+	char *bytes;         /* LINE_SIZE_MAX, for reading */
+	struct sorted order; /* the queues that it may go on with, by rank and time */
 	bool is_full;
 	int status; /* -ENOMEM */
 };
@@ -82,16 +88,14 @@ static bool take_line(struct pass *pass, const char *line, size_t size, const st
                       size_t overhead)
 {
 	struct service_builder *const records = &pass->round->records;
-	if (pass->drops)
-		pass->is_full = pass->room == 0;
-	else if (!pass->repeats && records->batch.count > 0)
+	if (!pass->repeats && records->batch.count > 0)
 		pass->is_full = size + overhead > pass->room || records->batch.count == ROUND_BATCH_COUNT;
-	if (!pass->is_full && !pass->drops)
+	if (!pass->is_full)
 		pass->status = service_builder_add(records, line, size, attributes);
 	pass->is_full = pass->is_full || pass->status != 0;
 	if (pass->is_full)
 		return false;
-	pass->room -= MIN(pass->room, pass->drops ? size : size + overhead);
+	pass->room -= MIN(pass->room, size + overhead);
 	pass->lines++;
 	return true;
 }
@@ -101,7 +105,7 @@ static size_t take_bytes(struct pass *pass, size_t size, const struct service_at
 {
 	const size_t overhead = RECORD_OVERHEAD +
 	                        (attributes != NULL ? (size_t)service_attributes_size(attributes) : 0);
-	char *const bytes = pass->round->bytes;
+	char *const bytes = pass->bytes;
 	size_t taken = 0;
 	for (const char *newline; (newline = memchr(bytes + taken, '\n', size - taken)) != NULL;) {
 		const size_t line_size = (size_t)(newline + 1 - bytes) - taken;
@@ -117,256 +121,348 @@ static size_t take_bytes(struct pass *pass, size_t size, const struct service_at
 	return take_line(pass, bytes, cut + 1, attributes, overhead) ? cut : 0;
 }
 
-/* Takes the lines that end within the piece, and shortens it to them. A read error marks the queue as damaged. */
+struct [[gnu::packed, gnu::may_alias]] block {
+	signed char bytes [[gnu::vector_size(16)]];
+};
+
+/* A drop must be faster than the writer, however short the lines are. */
+static uint64_t count_newlines(const char *bytes, size_t size)
+{
+	const struct block *at = (const struct block *)bytes;
+	uint64_t count = 0;
+	for (size_t left = size / sizeof *at; left > 0; left -= MIN(left, SCHAR_MAX)) {
+		struct block sums = {};
+		for (const struct block *const end = at + MIN(left, SCHAR_MAX); at < end; at++)
+			sums.bytes -= at->bytes == '\n';
+		for (size_t i = 0; i < sizeof sums; i++)
+			count += (uint64_t)sums.bytes[i];
+	}
+	for (const char *rest = (const char *)at; rest < bytes + size; rest++)
+		count += *rest == '\n';
+	return count;
+}
+
+static void charge(struct pass *pass, uint64_t weight)
+{
+	pass->room -= MIN(pass->room, weight);
+	pass->is_full = pass->room == 0;
+}
+
+/* Like take_bytes, for a drop. */
+static size_t drop_bytes(struct pass *pass, size_t size)
+{
+	const char *const bytes = pass->bytes;
+	const char *last = pass->drop->byte_weight > 0 && pass->room <= size
+	                           ? memchr(bytes + pass->room - 1, '\n', size - pass->room + 1)
+	                           : NULL;
+	last = last != NULL ? last : memrchr(bytes, '\n', size);
+	const size_t taken = last != NULL ? (size_t)(last + 1 - bytes) : size == LINE_SIZE_MAX ? split_size(bytes) : 0;
+	pass->lines += last != NULL ? count_newlines(bytes, taken) : taken > 0;
+	charge(pass, taken * pass->drop->byte_weight);
+	return taken;
+}
+
+/* ---- Pieces ---- */
+
+static bool read_bytes(struct pass *pass, struct round_queue *queue, size_t size, uint64_t position)
+{
+	pass->read_size += size;
+	queue->standing.damage = directory_read(pass->round->dir, queue->file, pass->bytes, size, position);
+	return queue->standing.damage == 0;
+}
+
+/* How many of the bytes that were read come before a hole. 0.8.0 also freed less than a block, which leaves only zeros,
+ * and after them the last newline that was sent. */
+static size_t before_hole(struct pass *pass, const struct round_queue *queue, size_t size, uint64_t position)
+{
+	size_t zeros = 0;
+	uint64_t end = 0;
+	const size_t before = directory_find_hole(pass->round->dir, queue->file, pass->bytes, size, position, &end);
+	pass->hole_end = before < size ? end : 0;
+	if (before < size || !queue->standing.is_doubtful || position != queue->standing.row.next.position)
+		return before;
+	while (zeros < size - 1 && pass->bytes[zeros] == '\0')
+		zeros++;
+	pass->hole_end = zeros > 0 && pass->bytes[zeros] == '\n' ? position + zeros : 0;
+	return pass->hole_end != 0 ? 0 : size;
+}
+
+/* The bytes that a drop passes over unread, in the rest of a piece. The next read then finds the end of a line. */
+static uint64_t leap_size(const struct pass *pass, const struct round_queue *queue, uint64_t rest)
+{
+	const uint64_t size = MIN(rest, pass->room);
+	const bool leaps = pass->drop != NULL && pass->drop->estimates && size > LINE_SIZE_MAX &&
+	                   queue->extent.allocated >= queue->extent.size - queue->standing.row.next.position;
+	return leaps ? size - LINE_SIZE_MAX : 0;
+}
+
+/* Takes the lines that end within the piece, and shortens it to them. It also stops at a hole, and at a read error. */
 static void take_piece(struct pass *pass, struct round_queue *queue, struct progress_piece *piece)
 {
 	struct service_attributes room;
 	const struct service_attributes *const attributes = label(&pass->round->progress.batch, queue->file->name,
 	                                                          piece->time_ns, &room);
 	uint64_t position = piece->begin;
-	while (position < piece->end && !pass->is_full) {
-		const size_t size = MIN(piece->end - position, LINE_SIZE_MAX);
-		queue->standing.damage = directory_read(pass->round->dir, queue->file, pass->round->bytes, size,
-		                                        position);
-		const size_t taken = queue->standing.damage == 0 ? take_bytes(pass, size, attributes) : 0;
+	while (position < piece->end && !pass->is_full && pass->hole_end == 0) {
+		const uint64_t leap = pass->lines > 0 ? leap_size(pass, queue, piece->end - position) : 0;
+		const uint64_t leapt_lines = leap > 0 ? leap * pass->lines / (position - piece->begin) : 0;
+		size_t size = MIN(piece->end - position - leap, LINE_SIZE_MAX);
+		if (!read_bytes(pass, queue, size, position + leap))
+			break;
+		size = pass->repeats ? size : before_hole(pass, queue, size, position + leap);
+		pass->room -= leap;
+		const size_t taken = pass->drop != NULL ? drop_bytes(pass, size) : take_bytes(pass, size, attributes);
 		if (taken == 0)
 			break;
-		position += taken;
+		position += leap + taken;
+		pass->lines += leapt_lines;
+		pass->round->is_estimated = pass->round->is_estimated || leap > 0;
 	}
 	piece->end = position;
+}
+
+/* Moves past the first newline after the hole. Until there is one, the queue has an unfinished line. */
+static void skip_hole(struct pass *pass, struct round_queue *queue)
+{
+	struct round_standing *const standing = &queue->standing;
+	const uint64_t begin = MIN(pass->hole_end, queue->extent.size);
+	const size_t size = MIN(queue->extent.size - begin, LINE_SIZE_MAX);
+	if (!read_bytes(pass, queue, size, begin))
+		return;
+	const char *const newline = memchr(pass->bytes, '\n', size);
+	standing->scanned = begin + (newline != NULL ? (size_t)(newline + 1 - pass->bytes) : size);
+	if (newline == NULL && size < LINE_SIZE_MAX)
+		return;
+	queue->hole_size += standing->scanned - standing->row.next.position;
+	standing->row.next.position = standing->scanned;
+}
+
+/* Whether the bytes up to there only prolong an unfinished line, which then need not be read again. */
+static bool prolongs(struct pass *pass, struct round_queue *queue, uint64_t end)
+{
+	const struct round_standing *const standing = &queue->standing;
+	const size_t size = end - standing->scanned;
+	return standing->scanned > standing->row.next.position && end - standing->row.next.position < LINE_SIZE_MAX &&
+	       read_bytes(pass, queue, size, standing->scanned) && memchr(pass->bytes, '\n', size) == NULL;
 }
 
 /* ---- The order of the marks ---- */
 
 /* Gives the mark that covers the queue's next bytes. It skips those that a power cut has zeroed. */
-static struct directory_mark next_mark(const struct round *round, struct round_queue *queue)
+static struct directory_mark next_mark(const struct directory *dir, struct round_queue *queue)
 {
 	struct round_standing *const standing = &queue->standing;
 	struct directory_mark mark;
-	for (; standing->row.next.mark < queue->extent.mark_count; standing->row.next.mark++)
-		if (directory_read_mark(round->dir, queue->file, standing->row.next.mark, &mark) == 0 &&
-		    mark.end > standing->scanned && mark.time_ns != 0)
+	for (; standing->row.next.mark < queue->extent.mark_count; standing->row.next.mark++) {
+		const int rc = directory_read_mark(dir, queue->file, standing->row.next.mark, &mark);
+		if (rc == 0 && mark.end > standing->scanned && mark.time_ns != 0)
 			return (struct directory_mark){MIN(mark.end, queue->extent.size), mark.time_ns};
+	}
 	return (struct directory_mark){queue->extent.size, queue->extent.time_ns};
 }
 
-static bool has_work(const struct round_queue *queue)
+uint64_t round_next_ns(const struct directory *dir, struct round_queue *queue)
 {
-	return !queue->is_retired && queue->standing.damage == 0 && round_has_work(&queue->extent, &queue->standing);
+	return next_mark(dir, queue).time_ns;
 }
 
-static void note_next_times(const struct round *round)
+/* Gives the queue its place in the pass, or none if it has no work. */
+static void line_up(struct pass *pass, struct round_queue *queue)
 {
-	for (struct round_queue *queue = round->queues; queue < round->queues + round->queue_count; queue++)
-		if (queue->standing.next_ns == 0 && has_work(queue))
-			queue->standing.next_ns = next_mark(round, queue).time_ns;
+	struct round_standing *const standing = &queue->standing;
+	sorted_remove(&queue->in_order);
+	if (!round_has_work(&queue->extent, standing))
+		return;
+	if (standing->next_ns == 0)
+		standing->next_ns = round_next_ns(pass->round->dir, queue);
+	sorted_put(&pass->order, &queue->in_order, queue->rank, standing->next_ns);
 }
 
-/* The queue with the oldest line that the pass may take, or NULL. */
-static struct round_queue *oldest(const struct pass *pass)
+static struct round_queue *numbered(const struct round *round, uint64_t number)
 {
-	const struct round *const round = pass->round;
-	struct round_queue *found = NULL;
-	note_next_times(round);
-	for (struct round_queue *queue = round->queues; queue < round->queues + round->queue_count; queue++) {
-		const bool is_chosen = pass->drops ? (uid_t)queue->standing.row.user == round->drop.uid
-		                                   : queue->may_send;
-		if (is_chosen && has_work(queue) &&
-		    (found == NULL || queue->standing.next_ns < found->standing.next_ns))
-			found = queue;
-	}
-	return found;
+	const size_t at = SEARCH_FIRST(i, 0, round->queue_count, round->queues[i].file->number >= number);
+	return at < round->queue_count && round->queues[at].file->number == number ? &round->queues[at] : NULL;
 }
 
-/* The queue whose lines a batch takes next, or NULL. A file that was opened again may have several queues, and their
- * times are out of order if the clock was set back. */
-static struct round_queue *next_to_send(const struct pass *pass)
+/* The queue whose lines the pass takes next, or NULL. Its first step ignores until_ns, so that it gets somewhere. */
+static struct round_queue *next_queue(struct pass *pass)
 {
-	struct round_queue *const found = oldest(pass);
-	for (struct round_queue *queue = pass->round->queues; found != NULL && queue < found; queue++)
-		if (queue->is_sealed && queue->may_send && has_work(queue) &&
-		    strcmp(queue->file->name, found->file->name) == 0)
+	struct round *const round = pass->round;
+	for (struct sorted_node *node; !pass->is_full && (node = sorted_first(&pass->order)) != NULL;) {
+		struct round_queue *const first = SORTED_ITEM(node, struct round_queue, in_order);
+		struct round_queue *queue = first;
+		for (struct round_queue *older; (older = numbered(round, queue->older)) != NULL &&
+		                                round_has_work(&older->extent, &older->standing);)
+			queue = older;
+		const bool is_new = round->step_count > 0 && first->until_ns != 0 && node->minor > first->until_ns;
+		if (queue->in_order.set != NULL && !is_new)
 			return queue;
-	return found;
+		sorted_remove(node);
+		round->is_full = true;
+	}
+	return NULL;
 }
 
 /* Takes the lines of the queue's next mark, and sets pass->lines to their number. */
 static struct progress_piece take_mark(struct pass *pass, struct round_queue *queue)
 {
 	struct round_standing *const standing = &queue->standing;
-	const struct directory_mark mark = next_mark(pass->round, queue);
+	const uint64_t scanned = standing->scanned;
+	struct directory_mark mark = next_mark(pass->round->dir, queue);
+	if (pass->drop != NULL && pass->drop->estimates && mark.end - scanned > LINE_SIZE_MAX)
+		mark.end = queue->extent.size; /* so that one leap covers all of a fast writer's marks */
 	struct progress_piece piece = {queue->file->number, standing->row.next.position, mark.end, mark.time_ns};
-	pass->lines = 0;
+	pass->lines = pass->hole_end = 0;
+	if (prolongs(pass, queue, mark.end))
+		piece.end = piece.begin;
 	take_piece(pass, queue, &piece);
+	const bool is_cut = pass->is_full || standing->damage != 0 || pass->hole_end != 0;
 	standing->row.next.position = piece.end;
-	standing->scanned = pass->is_full || standing->damage != 0 ? piece.end : mark.end;
+	standing->scanned = is_cut ? piece.end : mark.end;
+	/* A row cannot describe a batch on both sides of a hole. */
+	const bool has_batch = pass->drop == NULL && (piece.end > piece.begin || standing->row.batch_size > 0);
+	if (pass->hole_end != 0 && !pass->is_full && !has_batch)
+		skip_hole(pass, queue);
+	standing->is_doubtful = standing->is_doubtful && standing->row.next.position == piece.begin;
 	standing->next_ns = 0;
+	queue->step = standing->scanned > scanned ? ++pass->round->step_count : queue->step;
+	line_up(pass, queue);
+	if (standing->damage != 0 || (pass->hole_end != 0 && has_batch))
+		sorted_remove(&queue->in_order);
+	pass->round->is_full = pass->round->is_full || (pass->hole_end != 0 && has_batch);
 	return piece;
 }
 
-/* ---- The steps ---- */
-
-static void skip_freed(const struct round *round)
+static void begin_pass(struct pass *pass)
 {
-	for (struct round_queue *queue = round->queues; queue < round->queues + round->queue_count; queue++) {
-		struct round_standing *const standing = &queue->standing;
-		if (!standing->is_doubtful || standing->row.batch_size > 0)
-			continue;
-		standing->is_doubtful = false;
-		standing->row.next.position = directory_skip_freed(round->dir, queue->file,
-		                                                   standing->row.next.position);
-		standing->row.sent = standing->row.next;
-		standing->scanned = MAX(standing->scanned, standing->row.next.position);
-	}
+	pass->bytes = malloc(LINE_SIZE_MAX);
+	pass->status = pass->bytes != NULL ? 0 : -ENOMEM;
+	for (size_t i = 0; i < pass->round->queue_count && !pass->repeats; i++)
+		line_up(pass, &pass->round->queues[i]);
 }
 
-static void drop_lines(struct round *round)
+static void end_pass(struct pass *pass)
 {
-	struct pass pass = {.round = round, .drops = true, .room = round->drop.size};
-	for (struct round_queue *queue; pass.room > 0 && (queue = oldest(&pass)) != NULL;) {
-		if (round->dropped.lines > 0 && queue->standing.next_ns > round->drop.until_ns)
-			break;
+	for (size_t i = 0; i < pass->round->queue_count; i++)
+		pass->round->queues[i].in_order = (struct sorted_node){};
+	pass->round->status = pass->status;
+	free(pass->bytes);
+}
+
+/* ---- Drops ---- */
+
+/* Drops bytes that cannot be read, as one line. Unless they are a sealed queue's last, the next round begins inside the
+ * hole that they leave, and so finds the start of a line. */
+static void drop_unread(struct pass *pass, struct round_queue *queue)
+{
+	struct round_standing *const standing = &queue->standing;
+	const uint64_t begin = standing->row.next.position;
+	const uint64_t wanted = pass->drop->byte_weight > 0 ? MAX(pass->room, ROUND_BLIND_SIZE) : UINT64_MAX;
+	uint64_t end = begin + MIN(queue->extent.size - begin, wanted);
+	if (!queue->is_sealed || end < queue->extent.size) {
+		if (end - begin < ROUND_BLIND_SIZE ||
+		    directory_free(pass->round->dir, queue->file, begin, end - 1, 0) != 0)
+			return;
+		end -= 2 * DIRECTORY_BLOCK_MAX + 1;
+	}
+	const struct progress_loss loss = progress_loss(queue->file->name, 1, end - begin, standing->next_ns);
+	progress_add_loss(&queue->dropped, &loss);
+	standing->scanned = standing->row.next.position = end;
+	queue->step = ++pass->round->step_count;
+	pass->round->is_estimated = true;
+	charge(pass, loss.size * pass->drop->byte_weight);
+}
+
+/* The last newline stays, as in persist.c. What cannot be freed now is freed by the next save. */
+static void free_dropped(const struct round *round, const struct round_queue *queue)
+{
+	const struct progress_row *const row = &queue->standing.row;
+	const uint64_t begin = row->batch_size > 0 ? row->sent.position + row->batch_size
+	                                           : row->next.position - queue->dropped.size - queue->hole_size;
+	(void)directory_free(round->dir, queue->file, begin, row->next.position - 1, 0);
+}
+
+void round_drop(struct round *round, const struct round_drop *drop)
+{
+	struct pass pass = {.round = round, .drop = drop, .room = drop->weight};
+	begin_pass(&pass);
+	for (struct round_queue *queue;
+	     pass.status == 0 && round->step_count < DROP_STEPS_MAX && (queue = next_queue(&pass)) != NULL;) {
 		const struct progress_piece piece = take_mark(&pass, queue);
 		const struct progress_loss loss = progress_loss(queue->file->name, pass.lines, piece.end - piece.begin,
 		                                                piece.time_ns);
-		progress_add_loss(&round->dropped, &loss);
-		queue->has_dropped = true;
-		if (queue->standing.row.batch_size == 0)
-			queue->standing.row.sent = queue->standing.row.next;
+		progress_add_loss(&queue->dropped, &loss);
+		if (queue->standing.damage != 0)
+			drop_unread(&pass, queue);
+		const bool is_emptied = queue->is_sealed && !round_has_work(&queue->extent, &queue->standing);
+		charge(&pass, sizeof(struct directory_mark) * drop->byte_weight + (is_emptied ? drop->file_weight : 0));
 	}
-	progress_add_loss(&round->progress.loss, &round->dropped);
+	for (size_t i = 0; i < round->queue_count && drop->frees; i++)
+		if (round->queues[i].dropped.lines > 0)
+			free_dropped(round, &round->queues[i]);
+	end_pass(&pass);
 }
+
+/* ---- Batches ---- */
 
 static uint32_t checksum_of(const struct round *round)
 {
 	return progress_checksum(round->records.data.data, round->records.data.size);
 }
 
-static int make_batch(struct round *round)
+static void make_batch(struct pass *pass)
 {
+	struct round *const round = pass->round;
 	struct progress *const progress = &round->progress;
-	struct pass pass = {.round = round, .room = round->batch_size};
 	const size_t pieces_max = round->lacks_room ? FEW_PIECES : PROGRESS_PIECES_MAX;
 	progress->batch = round->plan;
 	progress->batch.loss = progress->loss;
 	progress->loss = (struct progress_loss){0};
-	pass.status = add_loss(round);
-	for (struct round_queue *queue; pass.status == 0 && !pass.is_full && (queue = next_to_send(&pass)) != NULL;) {
-		const struct progress_piece piece = take_mark(&pass, queue);
-		queue->standing.row.batch_size += (uint32_t)(piece.end - piece.begin);
-		queue->standing.row.batch_lines += (uint32_t)pass.lines;
-		if (pass.status == 0 && pass.lines > 0)
-			pass.status = buffer_add(&round->pieces, &piece, sizeof piece);
-		pass.is_full = pass.is_full || round->pieces.size == pieces_max * sizeof piece;
+	pass->status = add_loss(round);
+	for (struct round_queue *queue; pass->status == 0 && (queue = next_queue(pass)) != NULL;) {
+		const struct progress_piece piece = take_mark(pass, queue);
+		struct progress_row *const row = &queue->standing.row;
+		row->batch_size += (uint32_t)(piece.end - piece.begin);
+		row->batch_lines += (uint32_t)pass->lines;
+		if (row->batch_size == 0)
+			row->sent = row->next;
+		if (pass->status == 0 && pass->lines > 0)
+			pass->status = buffer_add(&round->pieces, &piece, sizeof piece);
+		pass->is_full = pass->is_full || round->pieces.size == pieces_max * sizeof piece ||
+		                pass->read_size >= READ_SIZE_MAX;
 	}
-	round->is_full = pass.is_full;
+	round->is_full = round->is_full || pass->is_full;
 	progress->batch.checksum = checksum_of(round);
 	if (round->records.batch.count == 0)
 		progress->batch = (struct progress_batch){0};
-	return pass.status;
 }
 
-static int repeat_batch(struct round *round)
+static void repeat_batch(struct pass *pass)
 {
+	struct round *const round = pass->round;
 	const struct progress_piece *const pieces = round->pieces.data;
-	struct pass pass = {.round = round, .repeats = true, .status = add_loss(round)};
-	for (size_t i = 0; i < round->pieces.size / sizeof *pieces && pass.status == 0 && !round->is_spoiled; i++) {
+	pass->status = add_loss(round);
+	for (size_t i = 0; i < round->pieces.size / sizeof *pieces && pass->status == 0 && !round->is_spoiled; i++) {
 		struct progress_piece piece = pieces[i];
-		const size_t at = SEARCH_FIRST(n, 0, round->queue_count, round->queues[n].file->number >= piece.number);
-		round->is_spoiled = at == round->queue_count || round->queues[at].file->number != piece.number ||
-		                    piece.end - piece.begin > 2 * (uint64_t)ROUND_BATCH_SIZE;
-		if (!round->is_spoiled)
-			take_piece(&pass, &round->queues[at], &piece);
+		struct round_queue *const queue = numbered(round, piece.number);
+		if (queue != NULL && piece.end - piece.begin <= 2 * (uint64_t)ROUND_BATCH_SIZE)
+			take_piece(pass, queue, &piece);
+		round->is_spoiled = queue == NULL || queue->standing.damage != 0;
 	}
 	round->is_spoiled = round->is_spoiled || checksum_of(round) != round->progress.batch.checksum;
 	if (round->is_spoiled)
 		service_builder_finish(&round->records);
-	return pass.status;
-}
-
-/* Lines whose sync fails are sent all the same: the log is then the only safe place for them. */
-static void sync_lines(const struct round *round)
-{
-	for (struct round_queue *queue = round->queues; queue < round->queues + round->queue_count; queue++) {
-		struct round_standing *const standing = &queue->standing;
-		if (standing->row.batch_size == 0 || standing->synced >= standing->row.next.position)
-			continue;
-		queue->sync_error = directory_sync(round->dir, queue->file);
-		standing->synced = queue->extent.size;
-	}
-}
-
-static int save(struct round *round)
-{
-	struct buffer rows = {0};
-	int rc = 0;
-	for (size_t i = 0; i < round->queue_count && rc == 0; i++) {
-		const struct progress_row *const row = &round->queues[i].standing.row;
-		if (row->next.position > 0 || row->user != round->queues[i].file->user)
-			rc = buffer_add(&rows, row, sizeof *row);
-	}
-	round->progress.sequence++;
-	if (rc == 0)
-		rc = progress_save(round->dir, round->folder, &round->progress, &round->pieces, &rows);
-	buffer_finish(&rows);
-	return rc;
-}
-
-/* Only after the save: the state before it may have a batch with their lines, which a restart would have to repeat.
- * The next save lacks their rows, so the removal is synced. A file that a power cut brought back would be sent anew. */
-static int remove_retired(const struct round *round)
-{
-	int rc = 0;
-	bool has_removed = false;
-	for (size_t i = 0; i < round->queue_count && rc == 0; i++) {
-		if (round->queues[i].is_retired)
-			rc = directory_remove(round->dir, round->queues[i].file);
-		has_removed = has_removed || round->queues[i].is_retired;
-	}
-	return rc == 0 && has_removed ? directory_sync_folder(round->dir, round->folder) : rc;
-}
-
-/* The last newline stays, so that the file's last byte always shows whether a line is unfinished. */
-static void free_space(const struct round *round)
-{
-	for (struct round_queue *queue = round->queues; queue < round->queues + round->queue_count; queue++) {
-		struct round_standing *const standing = &queue->standing;
-		const struct progress_row *const row = &standing->row;
-		if (queue->is_retired)
-			continue;
-		if (queue->has_dropped && row->batch_size > 0)
-			directory_free(round->dir, queue->file, row->sent.position + row->batch_size,
-			               row->next.position - 1, 0);
-		if (row->sent.position > standing->freed + (queue->has_dropped ? 0 : round->free_size) &&
-		    directory_free(round->dir, queue->file, 0, row->sent.position - 1, row->sent.mark) == 0)
-			standing->freed = row->sent.position;
-	}
 }
 
 void round_run(struct round *round)
 {
-	const bool has_batch = round->progress.batch.flags & PROGRESS_BATCH;
-	round->bytes = malloc(LINE_SIZE_MAX);
-	int rc = round->bytes != NULL ? 0 : -ENOMEM;
-	if (rc == 0) {
-		skip_freed(round);
-		drop_lines(round);
-	}
-	if (rc == 0 && round->makes_records)
-		rc = has_batch ? repeat_batch(round) : make_batch(round);
-	free(round->bytes);
-	if (rc == 0 && !has_batch)
-		sync_lines(round);
-	if (rc == 0)
-		rc = save(round);
-	if (rc == 0)
-		rc = remove_retired(round);
-	if (rc == 0) {
-		free_space(round);
-		note_next_times(round);
-	}
-	/* An operator may have removed the whole folder. Nothing is left to save then. */
-	round->status = rc == -ENOENT && round->records.batch.count == 0 ? 0 : rc;
+	struct pass pass = {.round = round,
+	                    .repeats = (round->progress.batch.flags & PROGRESS_BATCH) != 0,
+	                    .room = round->batch_size};
+	begin_pass(&pass);
+	if (pass.status == 0)
+		(pass.repeats ? repeat_batch : make_batch)(&pass);
+	end_pass(&pass);
 }
 
 void round_finish(struct round *round)

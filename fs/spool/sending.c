@@ -11,17 +11,15 @@
 /* While others append, a log with a backlog rests for so many times as long as its last batch took, up to a limit. */
 #define REST_FACTOR 3U
 #define REST_MAX_MS 60U
-#define RETRY_MS 100U        /* after the first failure of a try, and between two checks for a leader */
-#define RETRY_MAX_MS 2000U   /* after many */
-#define RETIRE_MS 2000U      /* for which a closed queue waits for the next open */
-#define STOP_MS 1000U        /* that an append with an id may still take at a stop */
-#define FREE_SIZE (4U << 20) /* of a queue's sent bytes, from which on they are freed */
+#define REST_SIZE_MAX (256U << 20)              /* of the spool, beyond which no log rests */
+#define RETRY_MAX_MS 2000U                      /* between two tries, after many failures */
+#define STOP_MS 1000U                           /* that an append with an id may still take at a stop */
 #define SENDING_SIZE_MAX (8 * ROUND_BATCH_SIZE) /* of all logs' batches that are being made or appended */
 #define MS_NS UINT64_C(1000000)
 #define ID_PRINCIPAL "spool"
 #define UNKNOWN "the outcome of an earlier try is unknown, and "
 
-/* A round, and then the append of its records. */
+/* A round, then a save, and then the append of its records. */
 struct sending {
 	struct lane_job job;
 	struct spool_log *log;
@@ -30,6 +28,9 @@ struct sending {
 	struct service_append append;
 	size_t size; /* that it counts in spool->sending_size */
 	uint64_t begin_ms;
+	bool repeats;              /* a batch that the log had already */
+	bool is_unsaved;           /* so it was not sent */
+	struct progress_loss loss; /* that the round has taken from the log, to report it */
 	bool is_answered;
 };
 
@@ -50,9 +51,8 @@ static uint64_t batch_size(const struct spool *spool)
 
 /* ---- What may be sent ---- */
 
-const char *sending_hold(const struct queue *queue)
+const char *sending_hold(const struct spool_log *log, const struct share *share)
 {
-	const struct spool_log *const log = queue->log;
 	if (log->is_nameless)
 		return "their folder does not say which log they are for";
 	if (log->about.is_gone)
@@ -61,18 +61,15 @@ const char *sending_hold(const struct queue *queue)
 		return "the log is compacted, and lines have no keys";
 	if (log->about.is_denied)
 		return "this mount's certificate or token lacks the right 'produce'";
-	if (queue->standing.damage != 0)
-		return "their file cannot be read";
-	return queue->right == -EACCES ? "their user lacks the right 'produce'" : NULL;
+	return share->right == -EACCES ? "their user lacks the right 'produce'" : NULL;
 }
 
 /* The bytes that a new batch could take. */
 static uint64_t backlog_of(const struct spool_log *log)
 {
 	uint64_t size = log->sender.progress.loss.lines > 0;
-	for (const struct queue *queue = TAILQ_FIRST(&log->queues); queue != NULL; queue = TAILQ_NEXT(queue, in_log))
-		if (queues_has_lines(queue) && queue->right == 0 && queue->standing.damage == 0)
-			size += queues_unsent(queue);
+	for (const struct share *share = shares_first(log); share != NULL; share = shares_next(share))
+		size += share->right == 0 ? share->tally.ready_size : 0;
 	return size;
 }
 
@@ -89,12 +86,16 @@ static void end_batch(struct spool_log *log)
 	struct log_sender *const sender = &log->sender;
 	for (struct queue *queue = TAILQ_FIRST(&log->queues); queue != NULL; queue = TAILQ_NEXT(queue, in_log)) {
 		struct progress_row *const row = &queue->standing.row;
+		if (row->batch_size == 0)
+			continue;
 		row->sent = row->next;
 		row->batch_size = row->batch_lines = 0;
+		shares_update(queue);
 	}
 	sender->progress.batch = (struct progress_batch){0};
 	buffer_finish(&sender->pieces);
 	sender->is_unsure = false;
+	sender->failed_reads = 0;
 	sender->is_dirty = true;
 }
 
@@ -118,7 +119,8 @@ static void take_apart(struct spool_log *log)
 		const struct progress_loss loss = progress_loss(queue->file.name, row.batch_lines, row.batch_size,
 		                                                first->time_ns);
 		progress_add_loss(&sender->progress.loss, &loss);
-		report_loss(log, &loss, (uid_t)row.user);
+		report_loss(log, &loss, (uid_t)queue->user,
+		            "their batch was refused, and the full spool had dropped later lines");
 	}
 	progress_add_loss(&sender->progress.loss, &sender->progress.batch.loss);
 	end_batch(log);
@@ -142,7 +144,8 @@ static void destroy(struct sending *sending)
 {
 	set_size(sending, 0);
 	sending->log->spool->sending_count--;
-	spool_wake(sending->log->spool, 0);
+	spool_visit(sending->log, 0);
+	copies_release(&sending->round);
 	round_finish(&sending->round);
 	free(sending);
 }
@@ -181,16 +184,16 @@ static uint64_t rest_ms(struct spool_log *log, const struct sending *sending)
 	service_state(spool->service, &state);
 	const bool has_company = state.commit > spool->commit + 1;
 	spool->commit = state.commit;
-	if (!has_company || spool->usage > quota_limit(spool) / 4 || spool->phase != SPOOL_RUNNING)
+	if (!has_company || spool->tally.taken.size > MIN(quota_limit(spool) / 4, REST_SIZE_MAX) ||
+	    spool->phase != SPOOL_RUNNING)
 		return 0;
 	return MIN(REST_FACTOR * (now_of(log) - sending->begin_ms), REST_MAX_MS);
 }
 
-/* Acts on the answer to the append. No round is running. */
-static void conclude(struct spool_log *log)
+/* Acts on the answer to the append. No drop has queues of the log. */
+static void take_answer(struct spool_log *log, const struct sending *sending)
 {
 	struct log_sender *const sender = &log->sender;
-	struct sending *const sending = sender->append;
 	const int status = sending->append.status;
 	const char *const risk = status == 0 && !sending->append.repeated ? risk_of(log) : NULL;
 	if (risk != NULL)
@@ -204,9 +207,20 @@ static void conclude(struct spool_log *log)
 	if (status == 0 || status == -EACCES)
 		set_denied(log, status != 0);
 	sender->refusal = status;
-	sender->backoff_ms = status == 0 ? 0 : MIN(MAX(2 * sender->backoff_ms, RETRY_MS), RETRY_MAX_MS);
+	sender->backoff_ms = status == 0 ? 0 : MIN(MAX(2 * sender->backoff_ms, SPOOL_RETRY_MS), RETRY_MAX_MS);
 	sender->retry_ms = now_of(log) + (status == 0 ? rest_ms(log, sending) : sender->backoff_ms);
-	sender->append = NULL;
+}
+
+void sending_resume(struct spool_log *log)
+{
+	struct sending *const sending = log->sender.append;
+	if (sending == NULL || !sending->is_answered || log->sender.is_dropping)
+		return;
+	if (!sending->is_unsaved)
+		take_answer(log, sending);
+	else if (!log->sender.is_unsure)
+		take_apart(log);
+	log->sender.append = NULL;
 	destroy(sending);
 }
 
@@ -215,8 +229,7 @@ static void answered(struct service_append *append, void *arg)
 	struct sending *const sending = arg;
 	(void)append;
 	sending->is_answered = true;
-	if (sending->log->sender.round == NULL)
-		conclude(sending->log);
+	sending_resume(sending->log);
 }
 
 /* ---- Appending ---- */
@@ -254,38 +267,59 @@ void sending_hurry(struct spool *spool)
 
 /* ---- Rounds ---- */
 
-static void take_queues(struct spool_log *log, const struct round *round)
+/* A batch that could not be saved is not sent, just like one that was refused. */
+static void saved(void *arg, int status)
 {
-	struct queue *queue = TAILQ_FIRST(&log->queues);
-	for (const struct round_queue *copy = round->queues; copy < round->queues + round->queue_count; copy++) {
-		struct queue *const next = TAILQ_NEXT(queue, in_log);
-		if (copy->sync_error != 0)
-			report_failure(log->spool, queue->file.path, "cannot sync", copy->sync_error);
-		if (copy->standing.damage != 0 && queue->standing.damage == 0)
-			report_failure(log->spool, queue->file.path, "cannot read", copy->standing.damage);
-		queue->standing = copy->standing;
-		queue->fresh_ns = queue->extent.time_ns;
-		if (copy->is_retired)
-			queues_remove(queue);
-		queue = next;
+	struct sending *const sending = arg;
+	struct log_sender *const sender = &sending->log->sender;
+	sender->append = sending;
+	sending->task.run = submit;
+	if (status == 0) {
+		turn_queue(&sending->task, TURN_BULK);
+		return;
 	}
+	sending->is_unsaved = true;
+	answered(&sending->append, sending);
 }
 
-static void take_round(struct spool_log *log, struct round *round)
+/* The users whose lines it has taken go to the end of the log's line, the one who has filled it last of all. */
+static void take_batch(struct spool_log *log, struct round *round)
 {
 	struct log_sender *const sender = &log->sender;
 	const struct buffer pieces = sender->pieces;
-	if (round->makes_records && !has_batch(log))
-		sender->is_behind = round->is_full;
-	take_queues(log, round);
-	sender->progress = round->progress;
+	for (const struct round_queue *copy = round->queues; copy < round->queues + round->queue_count; copy++) {
+		struct queue *const queue = copies_queue(copy);
+		queue->standing.row = copy->standing.row;
+		copies_take(copy);
+		if (copy->step > 0)
+			queue->share->turn = MAX(queue->share->turn, log->spool->step_count + copy->step);
+	}
+	log->spool->step_count += round->step_count;
+	sender->is_behind = round->is_full;
+	sender->progress.batch = round->progress.batch;
 	sender->pieces = round->pieces;
 	round->pieces = pieces;
-	report_loss(log, &round->dropped, round->drop.uid);
-	if (!round->is_spoiled)
-		return;
-	report_repeat(log, lines_of_batch(log), UNKNOWN "its lines have changed");
-	take_apart(log);
+	if (round->step_count == 0 && !has_batch(log))
+		sender->retry_ms = now_of(log) + SPOOL_RETRY_MS;
+}
+
+/* A read that has failed gets more tries, since giving the batch up may store its lines twice. */
+static void take_repeat(struct spool_log *log, const struct round *round)
+{
+	struct log_sender *const sender = &log->sender;
+	const struct round_queue *failed = NULL;
+	sender->progress.batch.flags = round->progress.batch.flags;
+	for (const struct round_queue *copy = round->queues; copy < round->queues + round->queue_count; copy++)
+		if (copy->standing.damage != 0 && copy->standing.damage != -ENOENT && copy->standing.damage != -ENODATA)
+			failed = copy;
+	if (failed != NULL)
+		report_failure(log->spool, failed->file->path, "cannot read", failed->standing.damage);
+	if (failed != NULL && ++sender->failed_reads < SPOOL_READ_TRIES) {
+		sender->retry_ms = now_of(log) + SPOOL_REST_MS;
+	} else if (round->is_spoiled && !sender->is_dropping) {
+		report_repeat(log, lines_of_batch(log), UNKNOWN "its lines have changed");
+		take_apart(log);
+	}
 }
 
 static void round_done(struct lane_job *job)
@@ -294,26 +328,23 @@ static void round_done(struct lane_job *job)
 	struct spool_log *const log = sending->log;
 	struct round *const round = &sending->round;
 	log->sender.round = NULL;
-	log->sender.has_failed = round->status != 0;
-	log->sender.drop.size = round->drop.size > 0 ? 0 : log->sender.drop.size;
-	if (round->status == 0) {
-		take_round(log, round);
+	if (round->status != 0) {
+		progress_add_loss(&log->sender.progress.loss, &sending->loss);
+		log->sender.retry_ms = now_of(log) + SPOOL_REST_MS;
+	} else if (sending->repeats) {
+		take_repeat(log, round);
 	} else {
-		report_failure(log->spool, log->folder, "cannot save what was sent", round->status);
-		log->sender.is_dirty = true;
-		log->sender.round_ms = now_of(log) + SPOOL_REST_MS;
+		take_batch(log, round);
 	}
-	if (log->sender.append != NULL && log->sender.append->is_answered)
-		conclude(log);
 	if (round->status != 0 || round->records.batch.count == 0) {
 		destroy(sending);
 		return;
 	}
+	copies_release(round);
 	set_size(sending, round->records.data.size + round->records.attributes.size);
-	sending->task.run = submit;
-	log->sender.append = sending;
-	turn_queue(&sending->task, TURN_BULK);
-	spool_wake(log->spool, 0);
+	spool_visit(log, 0);
+	if (saving_start(log, saved, sending) != 0)
+		saved(sending, -ENOMEM);
 }
 
 static void round_work(struct lane_job *job)
@@ -335,121 +366,142 @@ static struct progress_batch plan_batch(const struct service_state *state)
 	return batch;
 }
 
-static bool copy_queues(struct spool_log *log, struct round *round)
-{
-	size_t count = 0;
-	for (const struct queue *queue = TAILQ_FIRST(&log->queues); queue != NULL; queue = TAILQ_NEXT(queue, in_log))
-		count++;
-	round->queues = calloc(count + 1, sizeof *round->queues);
-	if (round->queues == NULL)
-		return false;
-	for (struct queue *queue = TAILQ_FIRST(&log->queues); queue != NULL; queue = TAILQ_NEXT(queue, in_log)) {
-		struct round_queue *const copy = &round->queues[round->queue_count++];
-		*copy = (struct round_queue){.file = &queue->file,
-		                             .extent = queue->extent,
-		                             .standing = queue->standing,
-		                             .may_send = queue->right == 0,
-		                             .is_sealed = queue->state == QUEUE_SEALED,
-		                             .is_retired = queue->state == QUEUE_RETIRED};
-		copy->standing.row.user = queue->user;
-	}
-	/* A batch, and the sent bytes that are not freed yet, add only a small part to the spool's size. */
-	round->batch_size = batch_size(log->spool);
-	round->free_size = MIN(FREE_SIZE, quota_limit(log->spool) / 16 / (count + 1));
-	return true;
-}
-
-static void start_round(struct spool_log *log, const struct service_state *state, bool sends)
+static void start_round(struct spool_log *log, const struct service_state *state)
 {
 	struct spool *const spool = log->spool;
 	struct log_sender *const sender = &log->sender;
 	struct sending *const sending = calloc(1, sizeof *sending);
 	if (sending == NULL) {
-		spool_wake(spool, now_of(log) + SPOOL_REST_MS);
+		spool_visit(log, now_of(log) + SPOOL_REST_MS);
 		return;
 	}
 	struct round *const round = &sending->round;
 	sending->job = (struct lane_job){.work = round_work, .done = round_done};
 	sending->log = log;
 	sending->begin_ms = now_of(log);
+	sending->repeats = has_batch(log);
 	spool->sending_count++;
+	/* A batch adds only a small part to the spool's size. */
 	*round = (struct round){.dir = &spool->dir,
-	                        .folder = log->folder,
 	                        .progress = sender->progress,
-	                        .drop = sender->drop,
-	                        .makes_records = sends,
+	                        .batch_size = batch_size(spool),
 	                        .lacks_room = sender->has_failed,
 	                        .plan = plan_batch(state)};
-	if (sends && state->id_window_ms == 0)
+	if (state->id_window_ms == 0)
 		round->progress.batch.flags &= ~(uint32_t)PROGRESS_ID;
-	if (!copy_queues(log, round) || buffer_add(&round->pieces, sender->pieces.data, sender->pieces.size) != 0) {
-		sender->round_ms = now_of(log) + SPOOL_REST_MS;
+	if ((sending->repeats ? copies_for_repeat(round, log) : copies_for_batch(round, log)) != 0 ||
+	    buffer_add(&round->pieces, sender->pieces.data, sender->pieces.size) != 0) {
+		sender->retry_ms = now_of(log) + SPOOL_REST_MS;
 		destroy(sending);
 		return;
 	}
-	if (sends) {
-		const uint64_t window_ms = MAX(state->id_window_ms, SERVICE_ID_WINDOW_MS);
-		sender->batch_ms = now_of(log) + BATCH_MS * window_ms / SERVICE_ID_WINDOW_MS;
-		set_size(sending, ROUND_BATCH_SIZE);
-		TAILQ_REMOVE(&spool->logs, log, in_spool);
-		TAILQ_INSERT_TAIL(&spool->logs, log, in_spool);
+	if (!sending->repeats) {
+		sending->loss = sender->progress.loss;
+		sender->progress.loss = (struct progress_loss){0};
 	}
-	sender->is_dirty = false;
+	const uint64_t window_ms = MAX(state->id_window_ms, SERVICE_ID_WINDOW_MS);
+	sender->batch_ms = now_of(log) + BATCH_MS * window_ms / SERVICE_ID_WINDOW_MS;
+	set_size(sending, ROUND_BATCH_SIZE);
 	sender->round = sending;
-	lane_add(&spool->syncs, &sending->job);
+	lane_add(&spool->reads, &sending->job);
 }
 
 /* ---- Deciding ---- */
 
-/* Checks the queues' rights, and retires those that are done with. Returns whether a round has any to remove. */
-static bool review_queues(struct spool_log *log)
+static void reread(struct spool_log *log)
 {
-	const bool is_running = log->spool->phase == SPOOL_RUNNING;
-	bool has_retired = false;
-	bool has_lines = false;
-	for (struct queue *queue = TAILQ_FIRST(&log->queues); queue != NULL; queue = TAILQ_NEXT(queue, in_log)) {
-		const uint64_t retire_ms = is_running && !queue->is_adopted ? queue->closed_ms + RETIRE_MS : 0;
-		if (queues_has_lines(queue))
-			queue->right = known_may_send(log, queue->user);
-		else if (queue->state == QUEUE_SEALED && now_of(log) < retire_ms)
-			spool_wake(log->spool, retire_ms);
-		else if (queue->state == QUEUE_SEALED && log->sender.round == NULL)
-			queue->state = QUEUE_RETIRED;
-		has_retired = has_retired || queue->state == QUEUE_RETIRED;
-		has_lines = has_lines || queues_has_lines(queue) || queue->is_unseen;
-	}
-	if (!has_lines)
-		set_denied(log, false); /* no batch would find out that the right is back */
-	return has_retired;
+	log->sender.reread_ms = TIMER_NEVER;
+	for (struct queue *queue = TAILQ_FIRST(&log->queues); queue != NULL; queue = TAILQ_NEXT(queue, in_log))
+		if (queue->standing.damage != 0) {
+			queue->is_reread = true;
+			shares_update(queue);
+		}
 }
 
-/* When the next try may begin; TIMER_NEVER if there is nothing to send. */
+static void review_rights(struct spool_log *log)
+{
+	bool has_lines = false;
+	for (struct share *share = shares_first(log); share != NULL; share = shares_next(share)) {
+		if (share->tally.unsent_size > 0)
+			share->right = known_may_send(log, share->user);
+		has_lines = has_lines || share->tally.unsent_size > 0;
+	}
+	for (const struct queue *queue = TAILQ_FIRST(&log->queues); log->about.is_denied && !has_lines && queue != NULL;
+	     queue = TAILQ_NEXT(queue, in_log))
+		has_lines = queue->is_unseen;
+	if (!has_lines)
+		set_denied(log, false); /* no batch would find out that the right is back */
+}
+
+/* When the next try may begin; TIMER_NEVER if there is nothing to send, or a visit will follow. */
 static uint64_t try_ms(const struct spool_log *log)
 {
 	const struct log_sender *const sender = &log->sender;
 	const uint64_t backlog = backlog_of(log);
-	if (sender->append != NULL || log->spool->phase == SPOOL_STOPPING || (!has_batch(log) && backlog == 0) ||
-	    log->about.is_gone || log->about.is_compacted)
+	if (sender->round != NULL || sender->save != NULL || sender->append != NULL ||
+	    log->spool->phase == SPOOL_STOPPING || (!has_batch(log) && backlog == 0) || log->about.is_gone ||
+	    log->about.is_compacted)
 		return TIMER_NEVER;
 	const bool hurries = has_batch(log) || sender->is_behind || backlog >= batch_size(log->spool) ||
 	                     log->spool->phase == SPOOL_FLUSHING || sender->refusal != 0;
-	return MAX(sender->retry_ms, hurries ? 0 : sender->batch_ms);
+	return MAX(MAX(sender->retry_ms, sender->save_ms), hurries ? 0 : sender->batch_ms);
 }
 
-void sending_advance(struct spool_log *log, const struct service_state *state, bool is_ready)
+/* Each user's logs get consecutive tickets, so one with many logs lets the others go first. */
+static void line_up(struct spool_log *log)
 {
 	struct spool *const spool = log->spool;
-	struct log_sender *const sender = &log->sender;
-	const uint64_t now_ms = now_of(log);
-	const bool has_retired = review_queues(log);
-	const uint64_t due_ms = try_ms(log);
-	const bool sends = due_ms <= now_ms && is_ready && spool->sending_size < SENDING_SIZE_MAX;
-	if (due_ms != TIMER_NEVER && !sends)
-		spool_wake(spool, due_ms > now_ms ? due_ms : now_ms + RETRY_MS);
-	if (sender->round != NULL || !(sends || has_retired || sender->is_dirty || sender->drop.size > 0))
+	struct sorted_node *const node = &log->sender.in_senders;
+	struct account *first = NULL;
+	for (const struct share *share = shares_first(log); share != NULL; share = shares_next(share))
+		if (share->tally.unsent_size > 0 && share->right == 0 &&
+		    (first == NULL || share->account->ticket < first->ticket))
+			first = share->account;
+	const uint64_t ticket = MAX(spool->ticket, first != NULL ? first->ticket : 0) + 1;
+	if (node->set != NULL && node->major <= ticket)
 		return;
-	if (now_ms >= sender->round_ms)
-		start_round(log, state, sends);
-	else if (spool->phase == SPOOL_RUNNING)
-		spool_wake(spool, sender->round_ms);
+	sorted_put(&spool->senders, node, ticket, now_of(log));
+	if (first != NULL)
+		first->ticket = ticket;
+}
+
+static bool is_serving(const struct service_state *state)
+{
+	return state->settled && state->leader != 0 && state->failure == 0;
+}
+
+void sending_review(struct spool_log *log)
+{
+	if (now_of(log) >= log->sender.reread_ms)
+		reread(log);
+	review_rights(log);
+	const uint64_t due_ms = try_ms(log);
+	if (due_ms <= now_of(log))
+		line_up(log);
+	else
+		spool_visit(log, due_ms);
+	spool_visit(log, log->sender.reread_ms);
+}
+
+/* In an outage the logs stay in line, so that one check for a leader serves them all. */
+void sending_plan(struct spool *spool, const struct service_state *state)
+{
+	const uint64_t now_ms = uv_now(spool->loop);
+	struct sorted_node *node = sorted_first(&spool->senders);
+	for (size_t i = 0; node != NULL && spool->sending_size < SENDING_SIZE_MAX; i++) {
+		if (!is_serving(state) || i == SPOOL_STEP_MAX) {
+			spool_wake(spool, is_serving(state) ? now_ms : now_ms + SPOOL_RETRY_MS);
+			return;
+		}
+		struct spool_log *const log = SORTED_ITEM(node, struct spool_log, sender.in_senders);
+		spool->ticket = MAX(spool->ticket, node->major);
+		sorted_remove(node);
+		const bool is_ready = known_review(log, state);
+		review_rights(log);
+		if (try_ms(log) <= now_ms && is_ready)
+			start_round(log, state);
+		else
+			spool_visit(log, now_ms + SPOOL_RETRY_MS);
+		node = sorted_first(&spool->senders);
+	}
 }

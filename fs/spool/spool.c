@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #define FLUSH_MS 1000U /* for which a stop still begins batches */
+#define PATROL_MS 100U /* between two steps of a patrol through many logs */
 #define MS_NS UINT64_C(1000000)
 #define NEEDS "passthrough needs "
 
@@ -35,8 +36,8 @@ static void closed(uv_handle_t *handle)
 		return;
 	void (*const done)(void *arg) = spool->done;
 	void *const arg = spool->done_arg;
-	if (spool->inotify >= 0)
-		close(spool->inotify);
+	if (spool->look.inotify >= 0)
+		close(spool->look.inotify);
 	free(spool->path);
 	free(spool);
 	if (done != NULL)
@@ -48,58 +49,102 @@ static void close_spool(struct spool *spool)
 	service_unwatch(spool->service, &spool->watch);
 	while (!TAILQ_EMPTY(&spool->logs))
 		known_destroy(TAILQ_FIRST(&spool->logs));
-	spool->open_handles = 3 + (spool->inotify >= 0);
+	spool->open_handles = 5 + (spool->look.inotify >= 0);
 	lane_close(&spool->calls, closed, spool);
+	lane_close(&spool->reads, closed, spool);
+	lane_close(&spool->drops, closed, spool);
 	lane_close(&spool->syncs, closed, spool);
 	uv_close((uv_handle_t *)&spool->timer, closed);
-	if (spool->inotify >= 0)
-		uv_close((uv_handle_t *)&spool->poll, closed);
+	if (spool->look.inotify >= 0)
+		uv_close((uv_handle_t *)&spool->look.poll, closed);
 	directory_close(&spool->dir);
 	of_thread = NULL;
 }
 
 static bool is_idle(const struct spool *spool)
 {
-	return spool->calls.job_count + spool->syncs.job_count + spool->sending_count == 0;
+	return spool->calls.job_count + spool->drops.job_count + spool->syncs.job_count + spool->sending_count == 0;
 }
 
 /* ---- Each step ---- */
 
-/* Whether a stop has nothing more to send. */
-static bool is_flushed(const struct spool *spool, bool has_lines)
+static void visit(struct spool_log *log, const struct service_state *state)
 {
-	return !spool->is_looking && (!has_lines || uv_now(spool->loop) >= spool->stop_ms);
+	sorted_remove(&log->by_due);
+	const bool is_ready = known_review(log, state);
+	sending_review(log);
+	saving_review(log);
+	report_log(log);
+	const bool can_flush = is_ready && sending_has_lines(log);
+	log->spool->flush_count += (size_t)can_flush - log->can_flush;
+	log->can_flush = can_flush;
+	if (!can_flush)
+		known_tidy(log);
 }
 
+/* The *patrol* visits logs that have not asked for it, to find what has changed in the cluster: all of them after a
+ * change of its logs or settings, and a few each second while lines are unsent. Its pace does not depend on their number. */
+static void patrol(struct spool *spool)
+{
+	const uint64_t now_ms = uv_now(spool->loop);
+	const bool has_lines = spool->tally.unsent_size > 0;
+	if (spool->patrol_count == 0 && has_lines && now_ms >= spool->patrol_ms + SPOOL_REST_MS)
+		spool->patrol_count = SPOOL_STEP_MAX;
+	const uint64_t pause_ms = spool->phase != SPOOL_RUNNING
+	                                  ? 1
+	                                  : PATROL_MS * MIN(spool->log_count, SPOOL_STEP_MAX) / SPOOL_STEP_MAX;
+	if (spool->patrol_count > 0 && now_ms >= spool->patrol_ms + pause_ms) {
+		spool->patrol_count = MIN(spool->patrol_count, spool->log_count);
+		spool->patrol_ms = now_ms;
+		for (size_t i = 0; i < SPOOL_STEP_MAX && spool->patrol_count > 0; i++, spool->patrol_count--) {
+			struct spool_log *const log = TAILQ_FIRST(&spool->logs);
+			TAILQ_REMOVE(&spool->logs, log, in_spool);
+			TAILQ_INSERT_TAIL(&spool->logs, log, in_spool);
+			spool_visit(log, 0);
+		}
+	}
+	if (spool->patrol_count > 0 || has_lines)
+		spool_wake(spool, spool->patrol_ms + (spool->patrol_count > 0 ? pause_ms : SPOOL_REST_MS));
+}
+
+/* Returns whether no visit is overdue. */
+static bool visit_due(struct spool *spool, const struct service_state *state)
+{
+	const uint64_t now_ms = uv_now(spool->loop);
+	struct sorted_node *node = sorted_first(&spool->due_logs);
+	for (size_t i = 0; i < SPOOL_STEP_MAX && node != NULL && node->major <= now_ms; i++) {
+		visit(SORTED_ITEM(node, struct spool_log, by_due), state);
+		node = sorted_first(&spool->due_logs);
+	}
+	return spool->patrol_count == 0 && (node == NULL || node->major > now_ms);
+}
+
+/* The timer runs again in the next millisecond at the earliest, so that the loop polls in between. */
 static void advance(uv_timer_t *timer)
 {
 	struct spool *const spool = timer->data;
+	const uint64_t now_ms = uv_now(spool->loop);
 	struct service_state state;
-	bool has_lines = false;
-	size_t count = 0;
 	spool->due_ms = TIMER_NEVER;
+	spool->is_advancing = true;
 	service_state(spool->service, &state);
-	if (spool->phase == SPOOL_RUNNING || (spool->needs_look && !spool->is_looking)) {
-		spool->needs_look = false;
-		look_plan(spool);
-	}
 	quota_plan(spool);
-	for (const struct spool_log *log = TAILQ_FIRST(&spool->logs); log != NULL; log = TAILQ_NEXT(log, in_spool))
-		count++;
-	/* A log that begins a batch moves to the end of the list. */
-	for (struct spool_log *log = TAILQ_FIRST(&spool->logs), *next; count-- > 0 && log != NULL; log = next) {
-		next = TAILQ_NEXT(log, in_spool);
-		const bool is_ready = known_review(log, &state);
-		sending_advance(log, &state, is_ready);
-		has_lines = has_lines || (is_ready && sending_has_lines(log));
-		known_tidy(log);
-	}
+	look_plan(spool);
+	patrol(spool);
+	const bool is_current = visit_due(spool, &state);
+	sending_plan(spool, &state);
+	saving_plan(spool);
 	report_update(spool);
-	if (spool->phase == SPOOL_FLUSHING && is_flushed(spool, has_lines))
+	const struct sorted_node *const next = sorted_first(&spool->due_logs);
+	spool_wake(spool, next != NULL ? next->major : TIMER_NEVER);
+	const bool is_flushed = look_is_done(spool) && is_current &&
+	                        (spool->flush_count == 0 || now_ms >= spool->stop_ms);
+	if (spool->phase == SPOOL_FLUSHING && is_flushed)
 		spool->phase = SPOOL_STOPPING;
-	else if (spool->phase == SPOOL_FLUSHING && !spool->is_looking)
+	else if (spool->phase == SPOOL_FLUSHING && now_ms < spool->stop_ms)
 		spool_wake(spool, spool->stop_ms);
-	if (spool->phase == SPOOL_STOPPING && LIST_EMPTY(&spool->mounts) && is_idle(spool))
+	spool->is_advancing = false;
+	if (spool->phase == SPOOL_STOPPING && LIST_EMPTY(&spool->mounts) && is_current && is_idle(spool))
 		close_spool(spool);
 }
 
@@ -109,12 +154,24 @@ void spool_wake(struct spool *spool, uint64_t due_ms)
 	if (due_ms >= spool->due_ms)
 		return;
 	spool->due_ms = due_ms;
-	uv_timer_start(&spool->timer, advance, due_ms > now_ms ? due_ms - now_ms : 0, 0);
+	uv_timer_start(&spool->timer, advance, due_ms > now_ms ? due_ms - now_ms : spool->is_advancing, 0);
 }
 
-static void logs_changed(void *arg)
+/* Visits that are due come in the order in which they were asked for. */
+void spool_visit(struct spool_log *log, uint64_t due_ms)
 {
-	spool_wake(arg, 0);
+	due_ms = MAX(due_ms, uv_now(log->spool->loop));
+	if (due_ms == TIMER_NEVER || (log->by_due.set != NULL && log->by_due.major <= due_ms))
+		return;
+	sorted_put(&log->spool->due_logs, &log->by_due, due_ms, 0);
+	spool_wake(log->spool, due_ms);
+}
+
+static void visit_all(void *arg)
+{
+	struct spool *const spool = arg;
+	spool->patrol_count = spool->log_count;
+	spool_wake(spool, 0);
 }
 
 /* ---- The start ---- */
@@ -130,20 +187,23 @@ static int open_spool(struct fs *fs, const struct fs_spool *options, struct clog
 	                        .service = fs->service,
 	                        .auth = fs->auth,
 	                        .path = strdup(options->folder),
-	                        .size = options->size != 0 ? options->size : FS_SPOOL_SIZE,
+	                        .quota = {.size = options->size != 0 ? options->size : UINT64_MAX,
+	                                  .room = UINT64_MAX,
+	                                  .files_max = SPOOL_QUEUES_MAX},
 	                        .names.rule = names,
 	                        .due_ms = TIMER_NEVER,
-	                        .room = UINT64_MAX,
 	                        .patience.timeout_ms = SERVICE_NEVER};
 	TAILQ_INIT(&spool->logs);
 	uv_timer_init(spool->loop, &spool->timer);
 	spool->timer.data = spool;
 	look_init(spool);
-	service_watch_list(spool->service, &spool->watch, logs_changed, spool);
+	service_watch_list(spool->service, &spool->watch, visit_all, spool);
 	const bool has_calls = lane_open(&spool->calls, spool->loop, 1) == 0;
+	const bool has_reads = lane_open(&spool->reads, spool->loop, 2) == 0;
+	const bool has_drops = lane_open(&spool->drops, spool->loop, 1) == 0;
 	const bool has_syncs = lane_open(&spool->syncs, spool->loop, LANE_THREADS_MAX) == 0;
 	int rc = directory_open(&spool->dir, options->folder, err);
-	if (rc == 0 && (spool->path == NULL || !has_calls || !has_syncs))
+	if (rc == 0 && (spool->path == NULL || !has_calls || !has_reads || !has_drops || !has_syncs))
 		rc = clog_error_set(err, -ENOMEM, "cannot start the spool's threads: out of memory");
 	if (rc == 0)
 		rc = load_spool(spool, err);
@@ -155,7 +215,7 @@ static int open_spool(struct fs *fs, const struct fs_spool *options, struct clog
 	struct stat other;
 	if (options->neighbour != NULL && stat(options->neighbour, &other) == 0 && fstat(spool->dir.fd, &own) == 0 &&
 	    own.st_dev == other.st_dev)
-		spool->keep_free = options->neighbour_size;
+		spool->quota.keep_free = options->neighbour_size;
 	of_thread = spool;
 	return 0;
 }
@@ -210,9 +270,9 @@ void spool_begin(struct fs *fs)
 	if (spool == NULL)
 		return;
 	fs->spool.hindrance = find_hindrance(fs);
-	for (struct spool_log *log = TAILQ_FIRST(&spool->logs); log != NULL; log = TAILQ_NEXT(log, in_spool))
-		look_stir(log);
-	spool_wake(spool, 0);
+	for (struct sorted_node *node = sorted_first(&spool->queues); node != NULL; node = sorted_next(node))
+		look_stir(SORTED_ITEM(node, struct queue, by_number));
+	visit_all(spool);
 }
 
 /* Until the next process has the handles, nothing shows that a queue is still open. So a hand-over seals none. */
@@ -221,7 +281,8 @@ static void begin_stop(struct spool *spool, bool leaves)
 	sending_hurry(spool);
 	spool->phase = leaves ? SPOOL_STOPPING : SPOOL_FLUSHING;
 	spool->stop_ms = uv_now(spool->loop) + FLUSH_MS;
-	spool->needs_look = !leaves;
+	spool->look.is_flushing = !leaves;
+	visit_all(spool);
 }
 
 void spool_detach(struct fs *fs, bool leaves, void (*done)(void *arg), void *arg)

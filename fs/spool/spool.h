@@ -7,26 +7,34 @@
  * 3. The kernel writes the queue itself (passthrough) only for O_APPEND, which cannot overwrite lines. Other files
  *    send their writes as requests. No file can map a queue, or write to another user's (views.h).
  * 4. A *look* notes how far each queue has grown, and when, as a *mark*. A line has the time of the mark that completes
- *    it. A log's queues are sent in the order of their marks.
- * 5. A log has one batch at a time. Its lines, and then its description with a random id, are synced before it is sent.
- *    So a retry is the same append, even after a power cut. A batch that was certainly refused is taken apart again.
- * 6. Bytes are freed, and queues removed, only after the progress that makes them needless is synced.
+ *    it. A log's queues are sent in the order of their marks, except that its users take turns while it has a backlog.
+ * 5. A log has one batch at a time. A *round* makes it, and a *save* syncs its lines, and then its description with a
+ *    random id, before it is sent. So a retry is the same append, even after a power cut. A batch that was certainly
+ *    refused is taken apart again.
+ * 6. Bytes are freed, and queues removed, only after the progress that makes them needless is synced. Only a drop that
+ *    is in a hurry frees first. A hole is never read as lines (round.h).
  * 7. A queue is *sealed* once nobody can write to it, which ends its last line. If its open files have ended with a
  *    mount, the kernel may still write to it, and only a lease shows when that is over.
  * 8. The loop never touches the directory, except at the start. Threads of the spool's own do, so that a hung disk
  *    holds up nothing but the calls in spool/.
+ * 9. Lines are dropped only at a limit of quota.c, and only from the user who has the most. Nothing can slow down a
+ *    writer with passthrough, so a drop has its own thread, and waits for no sync.
+ * 10. No step goes through all logs or all queues: a change asks for a *visit* of its own log, and shares.c keeps the
+ *    sums. Only a save and the end of a batch go through their log's queues, because its state is one file.
  *
  * All mounts of a process share one spool.
  *
  *     folder.c    the operations of spool/             file.c      those of a file in it
  *     names.c     the names, with owners and modes     known.c     the logs and rights
  *     queues.c    opens and closes queues              look.c      finds what was written, and sleeps while nothing is
- *     sending.c   decides on rounds, and appends       quota.c     chooses the lines that a full spool drops
+ *     shares.c    each user's sums and oldest queues   quota.c     chooses the lines that a full spool drops
+ *     sending.c   decides on batches, and appends      saving.c    decides on saves
+ *     copies.c    chooses a round's queues             sorted.c    the sets that keep all these in order
+ *     round.c     a thread makes a batch, or drops     persist.c   a thread saves the progress, and frees space
  *     report.c    metrics, events and status           spool.c     start, stop, and the timer that drives it all
  *     load.c      reads the directory at a start       lane.c      the threads
  *     progress.c  the file that says what was sent     directory.c the directory's files, with directory_queue.c
  *     views.c     the nodes of a name
- *     round.c     a thread's work for one log: it drops lines, makes a batch, saves the progress and frees space
  *
  * May use: core/ and mount/. */
 #ifndef CLOG_FS_SPOOL_SPOOL_H
@@ -37,7 +45,7 @@
 
 #define SPOOL_NAME_MAX 200U     /* bytes of a file's name, which is part of its queue's name in the directory */
 #define SPOOL_NAMES_MAX 16384U  /* files in all spool/ folders. Beyond that, a user's oldest closed one goes */
-#define SPOOL_QUEUES_MAX 16384U /* a closed queue counts as this share of the spool's size at least */
+#define SPOOL_QUEUES_MAX 65536U /* closed files with unsent lines. Beyond that, the spool is full */
 #define SPOOL_STATUS_SIZE 3072U /* bytes of spool_status, with the NUL */
 
 struct clog_error;

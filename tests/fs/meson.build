@@ -10,7 +10,7 @@ fs_test_link_args = {'access': ['-Wl,--wrap=auth_authorize,--wrap=auth_authorize
   'wait': fs_test_clock}
 
 foreach place : ['access', 'caveats', 'listing', 'logs', 'node', 'operations', 'programs', 'refusals', 'reply', 'submit', 'tree',
-    'buffered/line_queue', 'buffered/sender', 'spool/round',
+    'buffered/line_queue', 'buffered/sender', 'spool/round', 'spool/sorted',
     'caller/guess', 'core/timer', 'core/wait', 'files/acl', 'files/admin', 'files/append', 'files/claim', 'files/follow', 'files/lines', 'files/line_ends', 'files/records', 'files/retention',
     'files/stream', 'files/text', 'mount/folder', 'mount/keep', 'mount/mounts', 'mount/session']
   name = paths.name(place)
