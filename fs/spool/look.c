@@ -317,7 +317,8 @@ static void patrol(struct spool *spool)
 	if (now_ms >= all->patrol_ms) {
 		struct sorted_node *node = sorted_from(&spool->queues, all->patrol_number, 0);
 		for (size_t i = 0; i < SPOOL_STEP_MAX && node != NULL; i++, node = sorted_next(node))
-			wake(SORTED_ITEM(node, struct queue, by_number));
+			if (SORTED_ITEM(node, struct queue, by_number)->tally.unsent_size > 0)
+				wake(SORTED_ITEM(node, struct queue, by_number));
 		all->patrol_number = node != NULL ? node->major : 0;
 		all->patrol_ms = now_ms + SPOOL_REST_MS;
 	}

@@ -5,7 +5,9 @@
 #include "fs/mount/handshake.h"
 #include "fs/spool/views.h"
 
+#include <linux/magic.h>
 #include <sys/param.h>
+#include <sys/statfs.h>
 #include <unistd.h>
 
 #define FLUSH_MS 1000U /* for which a stop still begins batches */
@@ -176,6 +178,20 @@ static void visit_all(void *arg)
 
 /* ---- The start ---- */
 
+/* The subvolumes of Btrfs and the datasets of ZFS have different devices, but may have the same free space. */
+static bool shares_disk(const struct spool *spool, const char *folder)
+{
+	constexpr long zfs_magic = 0x2fc12fc1;
+	struct stat attrs[2];
+	struct statfs disks[2];
+	if (fstat(spool->dir.fd, &attrs[0]) != 0 || stat(folder, &attrs[1]) != 0 ||
+	    fstatfs(spool->dir.fd, &disks[0]) != 0 || statfs(folder, &disks[1]) != 0)
+		return false;
+	return attrs[0].st_dev == attrs[1].st_dev ||
+	       (disks[0].f_type == disks[1].f_type &&
+	        (disks[0].f_type == BTRFS_SUPER_MAGIC || disks[0].f_type == zfs_magic));
+}
+
 static int open_spool(struct fs *fs, const struct fs_spool *options, struct clog_error *err)
 {
 	static const struct pool_rule names = {"mount_spool_names", "too many files in spool/ (at most 16,384)",
@@ -211,10 +227,7 @@ static int open_spool(struct fs *fs, const struct fs_spool *options, struct clog
 		close_spool(spool);
 		return rc;
 	}
-	struct stat own;
-	struct stat other;
-	if (options->neighbour != NULL && stat(options->neighbour, &other) == 0 && fstat(spool->dir.fd, &own) == 0 &&
-	    own.st_dev == other.st_dev)
+	if (options->neighbour != NULL && shares_disk(spool, options->neighbour))
 		spool->quota.keep_free = options->neighbour_size;
 	of_thread = spool;
 	return 0;
