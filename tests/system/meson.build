@@ -262,6 +262,7 @@ folders = {
   'spool': {
     'spool_files': 180,
     'spool_incident': 120,
+    'spool_limits': 240,
     'spool_outages': 240,
     'spool_restarts': 240,
     'spool_users': 120,
