@@ -93,7 +93,8 @@ groups:
           summary: "Lines have waited {{ $value | humanizeDuration }} in the spool of {{ $labels.instance }}"
           description: >-
             Programs have written them to `spool/`. The cluster is unreachable, cannot store them, or is slower than the
-            programs. A full spool drops its oldest lines. `status/spool` in the mount shows how much waits.
+            programs. The oldest lines are dropped once the spool's disk is nearly full, or at `--spool-size` if set.
+            `status/spool` in the mount shows how much waits.
           manual: docs/reference/mount.md#spool
 
       - alert: ClogSpoolLinesHeld
@@ -116,8 +117,8 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has dropped lines that were written to `spool/`"
           description: >-
-            Its spool, or the spool's disk, was full. The event `spool_lost`, and a record with the header `clog.lost` in
-            the log, say how much is missing.
+            Its spool was full. The event `spool_lost` names the limit, and a record with the header `clog.lost` in the
+            log says how much is missing.
           manual: docs/reference/mount.md#spool
 
       - alert: ClogAppendsSlow

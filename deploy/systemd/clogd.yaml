@@ -5,9 +5,10 @@
 data: /var/lib/clog
 mount: /mnt/clog
 
-# Gives each log a folder spool/ for daemons. Their lines wait here, up to this size, until the cluster has them.
+# Gives each log a folder spool/ for daemons. Their lines wait here until the cluster has them.
 spool: /var/spool/clog/member
-#spool-size: 1GiB
+# Drops the oldest lines beyond this size. Without it, lines are dropped only when the disk is nearly full.
+#spool-size: 10GiB
 
 # Access to the mount. With these settings, the group clog can read, consume and append, besides root and the user clog.
 allow-other: yes

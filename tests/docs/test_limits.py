@@ -59,6 +59,7 @@ LIMITS = {
         "mounts": "CONFIG_MOUNTS_MAX",
         "writes waiting": "WAIT_WRITES_MAX WAIT_WRITES_SIZE_MAX WAIT_WRITES_SIZE_MAX*WAIT_OUTAGE_FACTOR FS_DEADLINE_MS",
         "lines queued": "BUFFERED_WINDOW_SIZE BUFFERED_POOL_SIZE",
+        "closed files with": "SPOOL_QUEUES_MAX",
         "files in all": "SPOOL_NAMES_MAX SPOOL_NAME_MAX",
         "unfinished lines": "POOLS_PIECES_SIZE",
         "open files": "KEEP_FILES_MAX",
