@@ -15,7 +15,6 @@
 #include <poll.h>
 #include <pthread.h>
 #include <signal.h>
-#include <stdatomic.h>
 #include <stdio.h>
 #include <sys/mman.h>
 #include <sys/param.h>
@@ -242,19 +241,31 @@ static int upload(const struct place *place, const char *path, const struct buff
 	return rc;
 }
 
-/* The caller reads the file back, so rclone need not compare hashes, which differ in a bucket that encrypts with KMS.
- * --size-only stops that in newer versions. Older ones need --ignore-checksum, with which newer ones send no MD5. */
+/* Gives the option that an upload needs after this error, or nullptr. */
+static const char *remedy_for(const struct clog_error *err)
+{
+	/* The hashes differ in a bucket that encrypts with KMS, and the caller reads the file back anyway. --size-only
+	 * spares newer versions of rclone that comparison. With this option they would send no MD5. */
+	if (strstr(err->text, "hash differ") != nullptr)
+		return "--ignore-checksum";
+	/* Through a remote such as crypt, rclone sends an MD5 only with the parts of a multipart upload. */
+	if (strstr(err->text, "InvalidRequest:") != nullptr || strstr(err->text, "MissingContentMD5:") != nullptr)
+		return "--s3-upload-cutoff=0";
+	return nullptr;
+}
+
 static int put(const struct place *place, const char *path, const struct buffer *bytes, struct clog_error *err)
 {
-	static atomic_bool hashes_differ;
-	if (!hashes_differ) {
-		const int rc = upload(place, path, bytes, nullptr, err);
-		if (rc != -EREMOTEIO || strstr(err->text, "hash differ") == nullptr)
-			return rc;
-		*err = (struct clog_error){};
-		hashes_differ = true;
-	}
-	return upload(place, path, bytes, "--ignore-checksum", err);
+	static const char *_Atomic proven; /* the remedy that has helped an earlier upload */
+	int rc = upload(place, path, bytes, proven, err);
+	const char *const remedy = rc == -EREMOTEIO ? remedy_for(err) : nullptr;
+	if (remedy == nullptr)
+		return rc;
+	*err = (struct clog_error){};
+	rc = upload(place, path, bytes, remedy, err);
+	if (rc == 0)
+		proven = remedy;
+	return rc;
 }
 
 /* With the file as its operand, rclone would list the whole folder. */

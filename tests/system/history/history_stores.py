@@ -121,6 +121,13 @@ class Amazon(WithStore, HistoryTest):
         self.put(0, 10)
         self.assertIn(b"10 records saved", self.say(f"history save {self.place} orders"))
 
+    def test_rclones_own_encryption_works_with_object_lock(self):
+        self.variables = self.variables | {
+            "RCLONE_CONFIG_C_TYPE": "crypt", "RCLONE_CONFIG_C_REMOTE": "store:bucket/clog",
+            "RCLONE_CONFIG_C_PASSWORD": self.shell("rclone obscure made-up").decode().strip()}
+        self.put(0, 10)
+        self.assertIn(b"10 records saved", self.say("history save rclone:c: orders"))
+
     def test_errors_keep_their_cause_also_with_the_longest_name(self):
         log = "x" * 255
         os.mkdir(self.member.path(log))

@@ -122,8 +122,15 @@ class AmazonRequest(http.server.BaseHTTPRequestHandler):
                 "<LastModified>2027-01-01T00:00:00Z</LastModified></Contents>" for name in sorted(names))
         self.answer(200, f"<ListBucketResult>{''.join(rows)}</ListBucketResult>".encode())
 
+    def join(self, key, query):
+        """Begins or completes a multipart upload of one part."""
+        if "uploadId" in query:
+            self.server.store.objects[key] = self.server.store.parts.pop(key)
+        self.answer(200, b"<Result><UploadId>1</UploadId></Result>")
+
     def serve(self):
         store, url = self.server.store, urllib.parse.urlparse(self.path)
+        query = dict(urllib.parse.parse_qsl(url.query, keep_blank_values=True))
         key = urllib.parse.unquote(url.path).partition("/bucket/")[2]
         data = self.rfile.read(int(self.headers.get("Content-Length", 0)))
         verb = self.command if key else "LIST"
@@ -131,18 +138,20 @@ class AmazonRequest(http.server.BaseHTTPRequestHandler):
         if verb in store.refusals:
             self.refuse(403, *store.refusals[verb])
         elif verb == "LIST":
-            self.list(urllib.parse.parse_qs(url.query).get("prefix", [""])[0])
+            self.list(query.get("prefix", ""))
+        elif verb == "POST":
+            self.join(key, query)
         elif verb == "PUT" and self.headers["Content-MD5"] != base64.b64encode(hashlib.md5(data).digest()).decode():
             self.refuse(400, "InvalidRequest", "a bucket with Object Lock needs a checksum with each upload")
         elif verb == "PUT":
-            store.objects[key] = data
+            (store.parts if "uploadId" in query else store.objects)[key] = data
             self.answer(200, ETag=self.tag(data))
         elif key in store.objects:
             self.answer(200, store.objects[key], ETag=self.tag(store.objects[key]))
         else:
             self.refuse(404, "NoSuchKey", "The specified key does not exist.")
 
-    do_GET = do_HEAD = do_PUT = do_DELETE = serve
+    do_GET = do_HEAD = do_POST = do_PUT = do_DELETE = serve
 
 
 class Amazon(S3):
@@ -150,7 +159,7 @@ class Amazon(S3):
     `encrypts`, an ETag is not the MD5 that it seems to be, as with SSE-KMS."""
 
     def start(self):
-        self.objects, self.requests, self.encrypts = {}, collections.Counter(), False
+        self.objects, self.parts, self.requests, self.encrypts = {}, {}, collections.Counter(), False
         self.refusals = {"DELETE": ("AccessDenied", "Access Denied")}
         self.server = http.server.ThreadingHTTPServer(("127.0.0.1", PORT), AmazonRequest)
         self.server.store = self
