@@ -23,7 +23,7 @@ class Diverged(HistoryTest):
         self.restart("cp -a --sparse=always data copy")
         self.put(15, 30)
         self.save()
-        self.restart("cp -a copy/. data")  # in place, as from a snapshot of the disk
+        self.restart("cp -a copy/. data")
         self.since_ns = time.time_ns()
 
     def restart(self, meanwhile):

@@ -3,12 +3,14 @@
 import contextlib
 import ctypes
 import errno
+import itertools
 import os
 
 import grpc
 from kafka.protocol import commit
 
 import search_path  # noqa: F401
+import http2
 import member
 from clog_client import ADDRESS
 from cluster import clog
@@ -78,6 +80,20 @@ class Consumers(ReaderTest):
             with self.assertRaises(grpc.RpcError) as raised:
                 call()
             self.assertIn(("clog-refusal", "HISTORY_READER"), raised.exception.trailing_metadata())
+        self.assert_nothing_was_freed()
+
+    def test_clog_0_8_0_passes_for_a_saver_only_until_it_hands_out_a_record(self):
+        reader, = self.client.clog.ListReaders(clog_pb2.ReaderRequest(log="orders")).readers
+        streams = itertools.count(1, 2)
+        with contextlib.closing(http2.Connection(ADDRESS)) as connection:
+            def refusal(**fields):
+                stream = next(streams)
+                request = clog_pb2.HoldRequest(log="orders", reader_id=reader.id, token=7, **fields)
+                connection.send(http2.call(stream, "/clog.v1.Clog/HoldReader", request.SerializeToString()))
+                return connection.await_trailers(stream).get("clog-refusal")
+
+            self.assertEqual((refusal(), refusal(progress=1, acknowledged=20), refusal(release=True)),
+                             (None, "HISTORY_READER", None))
         self.assert_nothing_was_freed()
 
     def test_libclog(self):

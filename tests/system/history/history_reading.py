@@ -59,6 +59,7 @@ class Forms(HistoryTest):
         self.shell("printf 'k:v\\nl:\\n' | kcat -b 127.0.0.1:9092 -P -t orders -K : -Z")
         expected = read(self.member.path("orders/stream")), self.say("read orders 0.. --json")
         self.save("orders --now")
+        self.assertEqual(self.say("read orders 0.. --history old"), b"v\n", "it fits the cluster's records")
         self.say("trim orders 2")
         self.assertEqual((self.plain(), self.say("read orders 0.. --json --history old")), expected)
         self.assertEqual(self.say("read orders 0.. --history old"), b"v\n")

@@ -364,6 +364,7 @@ class Compressed(HistoryTest):
         until(lambda: self.put(0, 20_000, "log") or glob.glob(self.member.data + "/log/*.pack"), 120, "there is a pack")
         expected = self.say("read orders 0.. --json")
         self.save("orders --now")
+        self.assertEqual(self.say("read orders 0.. --history old"), lines(0, 20_000), "it fits the cluster's records")
         self.say("trim orders 20000")
         self.assert_same(self.say("read orders 0.. --json --history old"), expected, "the history")
 
