@@ -70,7 +70,7 @@ bool spool_attr(fuse_req_t req, uint64_t node)
 const char *spool_next_log(struct fs *fs, uint32_t *slot, uint32_t *id)
 {
 	const struct spool_log *found = fs->spool.spool != NULL ? known_first(fs->spool.spool, *slot) : NULL;
-	while (found != NULL && (found->about.is_gone || found->was_present))
+	while (found != NULL && (found->about.is_gone || found->about.is_redirected || found->was_present))
 		found = known_next(found);
 	if (found == NULL)
 		return NULL;

@@ -8,7 +8,7 @@
 
 #define ABSENT_MS 2000U /* for which a log may be unknown to a server that lags, or is still listing its logs */
 
-enum { FLAG_COMPACTED = 1, FLAG_DENIED = 2, FLAG_GONE = 4 };
+enum { FLAG_COMPACTED = 1, FLAG_DENIED = 2, FLAG_GONE = 4, FLAG_REDIRECTED = 8 };
 
 /* ---- Links ---- */
 
@@ -77,7 +77,7 @@ static_assert(SERVICE_LOG_NAME_SIZE + (3 + SPOOL_USERS_MAX) * sizeof "1844674407
 void known_print(const struct about *about, char text[DIRECTORY_TEXT_SIZE])
 {
 	const unsigned flags = (about->is_compacted ? FLAG_COMPACTED : 0) | (about->is_denied ? FLAG_DENIED : 0) |
-	                       (about->is_gone ? FLAG_GONE : 0);
+	                       (about->is_gone ? FLAG_GONE : 0) | (about->is_redirected ? FLAG_REDIRECTED : 0);
 	int size = snprintf(text, DIRECTORY_TEXT_SIZE, "%s %" PRIu64 " %" PRIu32 " %u", about->name, about->cluster,
 	                    about->id, flags);
 	for (uint32_t i = 0; i < about->user_count; i++)
@@ -100,6 +100,7 @@ bool known_parse(const char *text, struct about *about)
 	                        .is_compacted = (numbers[2] & FLAG_COMPACTED) != 0,
 	                        .is_denied = (numbers[2] & FLAG_DENIED) != 0,
 	                        .is_gone = (numbers[2] & FLAG_GONE) != 0,
+	                        .is_redirected = (numbers[2] & FLAG_REDIRECTED) != 0,
 	                        .user_count = (uint32_t)count - 3};
 	memcpy(about->name, text, name_size);
 	memcpy(about->users, numbers + 3, about->user_count * sizeof *about->users);
@@ -260,9 +261,9 @@ static bool has_open_name(const struct spool_log *log)
 
 void known_tidy(struct spool_log *log)
 {
-	if (!log->about.is_gone || !TAILQ_EMPTY(&log->queues) || log->sender.round != NULL ||
-	    log->sender.save != NULL || log->sender.append != NULL || log->sender.is_dropping ||
-	    log->untold.lines > 0 || has_open_name(log))
+	if (!(log->about.is_gone || log->about.is_redirected) || !TAILQ_EMPTY(&log->queues) ||
+	    log->sender.round != NULL || log->sender.save != NULL || log->sender.append != NULL ||
+	    log->sender.is_dropping || log->untold.lines > 0 || has_open_name(log))
 		return;
 	struct change *const change = create_change(log);
 	if (change == NULL)
@@ -284,7 +285,7 @@ int known_find(struct spool *spool, uint32_t id, struct about *about, struct spo
 	for (struct spool_log *one = SORTED_ITEM(first, struct spool_log, by_id); one != NULL && one->about.id == id;
 	     one = known_next(one)) {
 		known_review(one, &state);
-		if (!one->about.is_gone) {
+		if (!one->about.is_gone && !one->about.is_redirected) {
 			*about = one->about;
 			*log = one;
 			return 0;
@@ -308,8 +309,29 @@ struct spool_log *known_named(struct spool *spool, const char *name)
 		if (strcmp(log->about.name, name) != 0)
 			continue;
 		known_review(log, &state);
-		if (!log->about.is_gone && !log->was_present)
+		if (!log->about.is_gone && !log->about.is_redirected && !log->was_present)
 			return log;
 	}
 	return NULL;
+}
+
+struct spool_log *known_folder(const struct spool *spool, const char *name, const char *folder)
+{
+	const uint64_t hash = hash_name(0, name, strlen(name));
+	struct sorted_node *node = sorted_find(&spool->log_names, hash);
+	for (; node != NULL && node->major == hash; node = sorted_next(node))
+		if (strcmp(SORTED_ITEM(node, struct spool_log, by_name)->folder, folder) == 0)
+			return SORTED_ITEM(node, struct spool_log, by_name);
+	return NULL;
+}
+
+void known_redirect(struct spool_log *log, uint64_t cluster, uint32_t id)
+{
+	struct about about = {.cluster = cluster, .id = id, .is_redirected = true};
+	memcpy(about.name, log->about.name, sizeof about.name);
+	log->about = about;
+	log->was_present = true;
+	log->sender.refusal = 0;
+	sorted_put(&log->spool->log_ids, &log->by_id, id % SERVICE_LOG_SLOTS, id);
+	known_save(log);
 }

@@ -136,6 +136,7 @@ struct about {
 	bool is_compacted;
 	bool is_denied; /* the servers have refused the last batch for lack of a right */
 	bool is_gone;
+	bool is_redirected; /* it only sends the lines that were stranded (redirect.h) */
 	uint32_t user_count;
 	uint64_t users[SPOOL_USERS_MAX]; /* who may produce, as access_pack gives them; the latest last */
 	char name[SERVICE_LOG_NAME_SIZE];
@@ -325,7 +326,7 @@ struct spool_log *known_add(struct spool *spool, const char *folder, const struc
 void known_destroy(struct spool_log *log);
 /* Brings a log's description up to date. Returns whether the service can take appends for it now. */
 bool known_review(struct spool_log *log, const struct service_state *state);
-/* Removes a log that is gone, once nothing is left of it. */
+/* Removes a log that is gone or redirected, once nothing is left of it. */
 void known_tidy(struct spool_log *log);
 /* Gives the description of the log with that id, and its struct or NULL. -ESTALE: there is no such log. */
 int known_find(struct spool *spool, uint32_t id, struct about *about, struct spool_log **log);
@@ -334,6 +335,10 @@ struct spool_log *known_first(const struct spool *spool, uint32_t slot);
 struct spool_log *known_next(const struct spool_log *log);
 /* The log of that name which the spool knows, but the service does not yet; or NULL. */
 struct spool_log *known_named(struct spool *spool, const char *name);
+/* The log of that name with that folder, or NULL. */
+struct spool_log *known_folder(const struct spool *spool, const char *name, const char *folder);
+/* Has a log that is gone send its lines to another one of its name. It must have no batch. */
+void known_redirect(struct spool_log *log, uint64_t cluster, uint32_t id);
 /* Saves the description, later. */
 void known_save(struct spool_log *log);
 /* These convert a description to its link's text, and back. */
@@ -435,6 +440,10 @@ void sending_review(struct spool_log *log);
 void sending_plan(struct spool *spool, const struct service_state *state);
 /* Acts on an answer that has waited for the end of a drop. */
 void sending_resume(struct spool_log *log);
+/* The number of lines in the log's batch. */
+uint64_t sending_batch_lines(const struct spool_log *log);
+/* Ends a batch without a try: the log has it, or else its lines wait again. No job may be running for the log. */
+void sending_settle(struct spool_log *log, bool is_stored);
 /* Whether the log has lines that could be sent now. */
 bool sending_has_lines(const struct spool_log *log);
 /* Why the share's lines cannot be sent until somebody acts, as a static sentence; or NULL. */

@@ -56,7 +56,8 @@ const char *sending_hold(const struct spool_log *log, const struct share *share)
 	if (log->is_nameless)
 		return "their folder does not say which log they are for";
 	if (log->about.is_gone)
-		return "the log was removed or its cluster replaced, or this mount has lost all rights on it";
+		return "the log was removed or its cluster replaced, or this mount has lost all rights on it; "
+		       "run 'clog spool send'";
 	if (log->about.is_compacted)
 		return "the log is compacted, and lines have no keys";
 	if (log->about.is_denied)
@@ -126,12 +127,18 @@ static void take_apart(struct spool_log *log)
 	end_batch(log);
 }
 
-static uint64_t lines_of_batch(const struct spool_log *log)
+uint64_t sending_batch_lines(const struct spool_log *log)
 {
 	uint64_t lines = 0;
 	for (const struct queue *queue = TAILQ_FIRST(&log->queues); queue != NULL; queue = TAILQ_NEXT(queue, in_log))
 		lines += queue->standing.row.batch_lines;
 	return lines;
+}
+
+void sending_settle(struct spool_log *log, bool is_stored)
+{
+	(is_stored ? end_batch : take_apart)(log);
+	spool_visit(log, 0);
 }
 
 static void set_size(struct sending *sending, size_t size)
@@ -197,7 +204,7 @@ static void take_answer(struct spool_log *log, const struct sending *sending)
 	const int status = sending->append.status;
 	const char *const risk = status == 0 && !sending->append.repeated ? risk_of(log) : NULL;
 	if (risk != NULL)
-		report_repeat(log, lines_of_batch(log), risk);
+		report_repeat(log, sending_batch_lines(log), risk);
 	if (status == 0)
 		end_batch(log);
 	else if (service_unknown(status))
@@ -317,7 +324,7 @@ static void take_repeat(struct spool_log *log, const struct round *round)
 	if (failed != NULL && ++sender->failed_reads < SPOOL_READ_TRIES) {
 		sender->retry_ms = now_of(log) + SPOOL_REST_MS;
 	} else if (round->is_spoiled && !sender->is_dropping) {
-		report_repeat(log, lines_of_batch(log), UNKNOWN "its lines have changed");
+		report_repeat(log, sending_batch_lines(log), UNKNOWN "its lines have changed");
 		take_apart(log);
 	}
 }
