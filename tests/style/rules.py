@@ -123,6 +123,7 @@ SECOND_DOORS = {
         "base/observe": "durations limit",
         "base/pool": "ceiling",
         "client": "keeper",
+        "fs": "stranded",
         "log": "blocks crc disk scrub space views",
         "service": "append attributes backlog budget change command compression cursor errors flags health ids keys "
                    "levels locks logs mounts read refresh times withheld topics/configs topics/topics "
