@@ -6,8 +6,8 @@ _clog_words() {
   local words
   case $1/$2 in
     # begin words: made by docs/commands.py
-    /) words='append read tail key mount bench log trim retain reader queue topic group status report member transfer compression ids cluster token acl cert backup restore history verify recover help version --server --tls --token-file --log --quiet --version' ;;
-    help/) words='append read tail key mount bench log trim retain reader queue topic group status report member transfer compression ids cluster token acl cert backup restore history verify recover help version options' ;;
+    /) words='append read tail key mount bench log trim retain reader queue topic group status report member transfer compression ids cluster token acl cert backup restore spool history verify recover help version --server --tls --token-file --log --quiet --version' ;;
+    help/) words='append read tail key mount bench log trim retain reader queue topic group status report member transfer compression ids cluster token acl cert backup restore spool history verify recover help version options' ;;
     append/*) words='--lines --split --end-lines --wait --null --key --header --time --due --id --at --json --server --tls --token-file --quiet' ;;
     read/*) words='--merge --since --until --kept --history --life -n --written -f --follow --where --label --offsets --json --text --reader --exec --jobs --attempts --dead-letter --server --tls --token-file --quiet' ;;
     tail/*) words='-n --records --from -f --follow --where --label --offsets --json --text --merge --server --tls --token-file --quiet' ;;
@@ -47,6 +47,8 @@ _clog_words() {
     cert/*) words='--cluster --days --host --out --new-key --kafka' ;;
     backup/*) words='--log --records-only --permitted-only --trim --trim-topic --check-all --same-cluster --server --tls --token-file --quiet' ;;
     restore/*) words='--log --no-retention --trim --name --cluster --salvage' ;;
+    spool/) words='send --unchecked --server --tls --token-file' ;;
+    spool/*) words='--unchecked --server --tls --token-file --quiet' ;;
     history/) words='save check --server --tls --token-file' ;;
     history/*) words='--now --all --server --tls --token-file --quiet' ;;
     verify/*) words='--any-cluster --json --digest' ;;

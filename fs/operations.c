@@ -13,6 +13,7 @@
 #include "fs/keys/keys.h"
 #include "fs/locks/locks.h"
 #include "fs/refuse.h"
+#include "fs/spool/redirect.h"
 #include "fs/spool/views.h"
 
 #include <errno.h>
@@ -492,7 +493,7 @@ const struct fuse_lowlevel_ops operations = {
 	.setxattr = on_setxattr,
 	.getxattr = on_getxattr,
 	.removexattr = refuse_removexattr,
-	.ioctl = refuse_ioctl,
+	.ioctl = redirect_ioctl,
 	.fallocate = refuse_fallocate,
 	.copy_file_range = refuse_copy,
 };

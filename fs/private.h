@@ -255,6 +255,7 @@ void reply_written_now(fuse_req_t req, size_t size);
 /* Answers a write of that size, or with 0 a close or an fsync, with its outcome. */
 void reply_done(fuse_req_t req, size_t size, int status);
 void reply_link(fuse_req_t req, const char *target);
+void reply_ioctl(fuse_req_t req, const void *data, size_t size);
 /* Answer an open, and one that makes the file. Return false when the kernel has no more use for it: no release will
  * come. */
 bool reply_open(fuse_req_t req, const struct fuse_file_info *file);

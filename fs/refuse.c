@@ -50,13 +50,6 @@ void refuse_removexattr(fuse_req_t req, fuse_ino_t node, const char *name)
 	reply_quietly(req, -ENODATA);
 }
 
-void refuse_ioctl(fuse_req_t req, fuse_ino_t node, unsigned command, void *arg, struct fuse_file_info *file,
-                  unsigned flags, const void *data, size_t data_size, size_t room)
-{
-	(void)node, (void)command, (void)arg, (void)file, (void)flags, (void)data, (void)data_size, (void)room;
-	reply_error(req, -ENOTTY);
-}
-
 /* At EOPNOTSUPP the C library writes a zero into each block by itself, and cp writes its holes out. That suits the draft
  * of a key. Anywhere else each write would be a record. */
 void refuse_fallocate(fuse_req_t req, fuse_ino_t node, int mode, off_t position, off_t size,

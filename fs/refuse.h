@@ -9,8 +9,6 @@ void refuse_mknod(fuse_req_t req, fuse_ino_t folder, const char *name, mode_t mo
 void refuse_symlink(fuse_req_t req, const char *target, fuse_ino_t folder, const char *name);
 void refuse_link(fuse_req_t req, fuse_ino_t node, fuse_ino_t folder, const char *name);
 void refuse_removexattr(fuse_req_t req, fuse_ino_t node, const char *name);
-void refuse_ioctl(fuse_req_t req, fuse_ino_t node, unsigned command, void *arg, struct fuse_file_info *file,
-                  unsigned flags, const void *data, size_t data_size, size_t room);
 void refuse_fallocate(fuse_req_t req, fuse_ino_t node, int mode, off_t position, off_t size,
                       struct fuse_file_info *file);
 void refuse_copy(fuse_req_t req, fuse_ino_t from, off_t from_position, struct fuse_file_info *from_file, fuse_ino_t to,

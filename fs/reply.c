@@ -137,6 +137,11 @@ bool reply_created(fuse_req_t req, uint64_t node, const struct stat *attr, const
 	return fuse_reply_create(req, &entry, file) == 0;
 }
 
+void reply_ioctl(fuse_req_t req, const void *data, size_t size)
+{
+	fuse_reply_ioctl(req, 0, data, size);
+}
+
 void reply_statfs(fuse_req_t req)
 {
 	/* No blocks, as /proc has none: df leaves it out, and no program takes the log's room for the disk's. */

@@ -44,6 +44,7 @@ int clog_token(const struct target *target, int argc, char *argv[], struct clog_
 int clog_acl(const struct target *target, int argc, char *argv[], struct clog_error *err);
 int clog_backup(const struct target *target, int argc, char *argv[], struct clog_error *err);
 int clog_history(const struct target *target, int argc, char *argv[], struct clog_error *err);
+int clog_spool(const struct target *target, int argc, char *argv[], struct clog_error *err);
 int clog_bench(const struct target *target, int argc, char *argv[], struct clog_error *err);
 int clog_mount(const struct target *target, int argc, char *argv[], struct clog_error *err);
 

@@ -104,8 +104,8 @@ groups:
         annotations:
           summary: "The spool of {{ $labels.instance }} holds {{ $value | humanize1024 }}B that it may not send"
           description: >-
-            The lines are for a log that was removed, or their writer has lost the right `produce`. The event
-            `spool_held` gives the cause.
+            The lines are for a log that was removed or restored (run `clog spool send`), or their writer has lost the
+            right `produce`. The event `spool_held` gives the cause.
           manual: docs/reference/mount.md#spool
 
       # A spool can overflow while its process is stopped. The counter is then above 0 from its first sample on.

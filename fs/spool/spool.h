@@ -34,7 +34,7 @@
  *     report.c    metrics, events and status           spool.c     start, stop, and the timer that drives it all
  *     load.c      reads the directory at a start       lane.c      the threads
  *     progress.c  the file that says what was sent     directory.c the directory's files, with directory_queue.c
- *     views.c     the nodes of a name
+ *     views.c     the nodes of a name                  redirect.c  `clog spool send`
  *
  * May use: core/ and mount/. */
 #ifndef CLOG_FS_SPOOL_SPOOL_H

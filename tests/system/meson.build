@@ -265,6 +265,7 @@ folders = {
     'spool_limits': 240,
     'spool_outages': 240,
     'spool_restarts': 240,
+    'spool_send': 180,
     'spool_users': 120,
   },
   'storage': {
