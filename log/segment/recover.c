@@ -188,9 +188,12 @@ static bool is_doubtful(const struct walk *walk, const struct log_header *header
 {
 	const struct recovery *recovery = walk->recovery;
 	const bool forgets = walk->history.dropped[STORE_DROPPED_MAX - 1] != 0;
-	return header->term < expect_term(&recovery->expected, header->entry) ||
-	       store_has_dropped(&walk->history, header->chain) ||
-	       (forgets && header->entry > walk->committed && header->term < recovery->goal.term);
+	const uint64_t expected = expect_term(&recovery->expected, header->entry);
+	if (header->term < expected || store_has_dropped(&walk->history, header->chain))
+		return true;
+	if (expected != 0)
+		return forgets && header->term != expected;
+	return forgets && header->entry > walk->committed && header->term < recovery->goal.term;
 }
 
 /* Returns -ENODATA if the next frame may be one that was cut, and is back only because the disk has lost later writes. */

@@ -9,8 +9,8 @@
  * Without that proof, a frame is damage if
  * - its term is lower than the expected one, which is never too high (expect.h); or
  * - the store's history names it as cut; or
- * - the history is full, and so may have forgotten it, while no frame says that it is committed, and it is of an
- *   earlier term than the goal. */
+ * - the history is full, and so may have forgotten it, and nothing vouches for it: the expected term, or without one,
+ *   the goal's term or a later frame's commit. */
 #ifndef CLOG_LOG_SEGMENT_RECOVER_H
 #define CLOG_LOG_SEGMENT_RECOVER_H
 

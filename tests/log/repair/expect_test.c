@@ -274,10 +274,23 @@ static void nor_does_a_history_that_has_forgotten_the_cut(void **)
 	reopen();
 	const struct log_damage *damage;
 	assert_int_equal(log_damage(log_under_test, &damage), 0);
+	struct log_frame *frame;
+	assert_int_equal(log_read_frame(log_under_test, BACK, &frame, nullptr), 0);
 	lose_writes();
 	reopen();
 	assert_int_equal(subject_segments(), 1);
 	expect_refused(nullptr);
+	/* A repair of the front has no chain to the end either, but it must hold, or the rest could never be cut. */
+	size_t size;
+	struct log_job *job;
+	const void *bytes = log_frame_bytes(frame, &size);
+	assert_int_equal(log_damage(log_under_test, &damage), 1);
+	assert_int_equal(log_mend_front_begin(log_under_test, damage, BACK, bytes, size, &job, nullptr), 0);
+	log_job_run(job);
+	subject_end_job(job);
+	log_frame_unref(frame);
+	scrub();
+	assert_true(!log_is_damaged(log_under_test, BACK) && log_is_damaged(log_under_test, BACK + 1));
 }
 
 /* The first entry of term 2 is hidden while the index is made, and is whole later. */
