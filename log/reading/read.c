@@ -135,12 +135,12 @@ static void enter(struct log *log, struct log_read *read, struct log_segment *se
 	read->scattered = 0;
 }
 
-/* Copies the terms from the read's first entry, as far as that is known, to the end of its segment. */
-static int expect_from(const struct log *log, struct log_read *read, uint64_t entry)
+/* Copies the terms from the read's first entry, as far as that is known, to the end of its segment. Lack of memory is for
+ * the run to tell, which then finds no terms. */
+static void expect_from(const struct log *log, struct log_read *read, uint64_t entry)
 {
-	const int rc = expect_load(&read->expected, log, entry, read->segment->end.entry);
-	read->segment->pins -= rc != 0;
-	return rc;
+	if (expect_load(&read->expected, log, entry, read->segment->end.entry) != 0)
+		expect_finish(&read->expected);
 }
 
 /* Where both have a record, the archive's copy may be there because the segment's is damaged. */
@@ -162,13 +162,12 @@ static int begin_viewed(struct log *log, struct log_read *read)
 		return piece == NULL ? -ENOENT : archive_read_begin(log, read, piece);
 	enter(log, read, segment);
 	read->record = (struct log_record){.entry = segment->base.entry + 1};
-	if (segment->index == NULL)
-		return expect_from(log, read, read->record.entry);
-	read->frame_position = STORE_FRAMES;
+	read->frame_position = segment->index != NULL ? STORE_FRAMES : 0;
+	const int rc = segment->index != NULL ? view_plan(read, segment->index) : 0;
+	expect_from(log, read, read->record.entry);
 	/* Damage is for the run to tell, which finds an empty plan. */
-	const int rc = view_plan(read, segment->index);
 	if (rc == 0 || rc == -EBADMSG)
-		return expect_from(log, read, read->record.entry);
+		return 0;
 	segment->pins--;
 	return rc;
 }
@@ -200,11 +199,14 @@ int log_read_begin(struct log *log, struct log_read *read)
 	else
 		segment = find_segment(log, read->offset, offset_of);
 	enter(log, read, segment);
-	if (segment->index == NULL)
-		return expect_from(log, read, segment->base.entry + 1);
+	if (segment->index == NULL) {
+		expect_from(log, read, segment->base.entry + 1);
+		return 0;
+	}
 	read_place(read, segment->index);
 	take_header(log, read);
-	return expect_from(log, read, read->kind == LOG_READ_FRAMES ? read->entry : read->record.entry);
+	expect_from(log, read, read->kind == LOG_READ_FRAMES ? read->entry : read->record.entry);
+	return 0;
 }
 
 int read_open_store(struct log_read *read, bool wait)

@@ -381,23 +381,27 @@ static int run_frames(struct log_read *read, bool wait)
 	return read->data_size > 0 ? 0 : rc;
 }
 
+static int prepare(struct log_read *read, bool wait)
+{
+	if (read->expected.last.last_entry == 0) /* log_read_begin could not copy the terms */
+		return -ENOMEM;
+	const int rc = read_open_store(read, wait);
+	return rc == 0 ? find_place(read, wait) : rc;
+}
+
 static int run_viewed(struct log_read *read, bool wait)
 {
 	if (read->pack != NULL)
 		return archive_read_run(read, wait);
 	int rc = read->segment_search != NULL ? evicted_run(read, wait) : 0;
 	if (rc == 0)
-		rc = read_open_store(read, wait);
-	if (rc == 0)
-		rc = find_place(read, wait);
+		rc = prepare(read, wait);
 	return rc != 0 ? rc : read->extent_count == 0 ? -EBADMSG : view_run(read, wait);
 }
 
 static int run_plain(struct log_read *read, bool wait)
 {
-	int rc = read_open_store(read, wait);
-	if (rc == 0)
-		rc = find_place(read, wait);
+	int rc = prepare(read, wait);
 	if (rc == 0 && is_lost(read))
 		rc = -EBADMSG;
 	if (rc == 0 && read->kind == LOG_READ_FRAMES)

@@ -1,6 +1,6 @@
 #include "log/segment/expect.h"
 
-#include "base/search/search.h"
+#include "log/state.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -16,8 +16,8 @@ int expect_header(const unsigned char *bytes, uint64_t entry, uint64_t term, str
 
 int expect_load(struct log_expected *expected, const struct log *log, uint64_t first_entry, uint64_t last_entry)
 {
-	const struct log_term *terms;
-	const size_t count = log_terms(log, &terms);
+	const struct log_term *terms = log->terms;
+	const size_t count = log->term_count;
 	const size_t first = SEARCH_FIRST(i, 0, count, terms[i].last_entry >= first_entry);
 	const size_t last = SEARCH_FIRST(i, first, count, terms[i].last_entry >= last_entry);
 	if (last - first > expected->capacity) {
@@ -32,14 +32,6 @@ int expect_load(struct log_expected *expected, const struct log *log, uint64_t f
 		memcpy(expected->earlier, terms + first, expected->count * sizeof *terms);
 	expected->last = last < count ? terms[last] : (struct log_term){0};
 	return 0;
-}
-
-uint64_t expect_term(const struct log_expected *expected, uint64_t entry)
-{
-	const size_t at = SEARCH_FIRST(i, 0, expected->count, expected->earlier[i].last_entry >= entry);
-	if (at < expected->count)
-		return expected->earlier[at].term;
-	return entry <= expected->last.last_entry ? expected->last.term : 0;
 }
 
 void expect_finish(struct log_expected *expected)

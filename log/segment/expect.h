@@ -16,6 +16,7 @@
 #ifndef CLOG_LOG_SEGMENT_EXPECT_H
 #define CLOG_LOG_SEGMENT_EXPECT_H
 
+#include "base/search/search.h"
 #include "log/frame/frame.h"
 
 /* Decodes FRAME_HEADER_SIZE bytes of a store. -EBADMSG unless they are the header of that entry in that term;
@@ -26,8 +27,15 @@
  * -ENOMEM. */
 [[nodiscard]] int expect_load(struct log_expected *expected, const struct log *log, uint64_t first_entry,
                               uint64_t last_entry);
-/* The term of one of those entries; 0 for a later one. */
-uint64_t expect_term(const struct log_expected *expected, uint64_t entry);
 void expect_finish(struct log_expected *expected);
+
+/* The term of one of those entries; 0 for a later one. */
+static inline uint64_t expect_term(const struct log_expected *expected, uint64_t entry)
+{
+	const size_t at = SEARCH_FIRST(i, 0, expected->count, expected->earlier[i].last_entry >= entry);
+	if (at < expected->count)
+		return expected->earlier[at].term;
+	return entry <= expected->last.last_entry ? expected->last.term : 0;
+}
 
 #endif

@@ -77,6 +77,8 @@ void index_cut(struct log_index *index, uint32_t frames, uint32_t records)
 
 bool index_meets_cut(const struct log_index *index, const struct frame_header *header, const unsigned char *bytes)
 {
+	if (index->cut_count <= index->record_count)
+		return false;
 	const uint32_t sector = (index->end + FRAME_HEADER_SIZE - 1) / STORE_SECTOR_SIZE;
 	const uint32_t end = MIN(index->cut_count, index->record_count + records_of(header));
 	for (uint32_t record = index->record_count, at = frame_items(header); record < end; record++) {
