@@ -244,7 +244,10 @@ static void refuse(struct http_request *request, const char *path, int rc, const
 		advice = http_hint_path(request->method, path, hint);
 	else if (rc == -EACCES)
 		advice = "use the member's address, or a host name listed in clogd's --http-name";
-	HTTP_ERROR(request, rc, rc == -ENOENT ? REFUSAL_NO_SUCH_ROUTE : REFUSAL_NONE, sentence, advice);
+	if (rc == -ESHUTDOWN) /* from check_cluster */
+		http_answer_refusal(request, REFUSAL_MEMBER_STRAY, sentence);
+	else
+		HTTP_ERROR(request, rc, rc == -ENOENT ? REFUSAL_NO_SUCH_ROUTE : REFUSAL_NONE, sentence, advice);
 }
 
 void http_head_take(struct http_request *request, struct http_lines *lines)

@@ -94,7 +94,7 @@ class EmptyFounder(package_case.Scenarios, StrayTest):
         self.assertIn(b"this member is stray", read(first.path("status/errors")))
 
         for headers in {}, {"Authorization": "Bearer " + token}:
-            for path, body in ("/v1/lines", b"lost\n"), ("/v1/records", None), ("/v1/logs/orders/tail", None):
+            for path, body in ("/v1/lines", b"lost\n"), ("/v1/records?cluster=7", None), ("/v1/logs/a/tail", None):
                 self.assertEqual(self.http(path, body, **headers), (503, "MEMBER_STRAY"))
         self.assertEqual([self.http(path)[0] for path in ("/readyz", "/livez", "/v1/status", "/metrics")],
                          [503, 200, 200, 200])
@@ -113,6 +113,10 @@ class EmptyFounder(package_case.Scenarios, StrayTest):
         self.await_leader(second)
         for number in range(6):  # a client begins with any server
             self.ask([1, 2, 3], "append", feed=b"%d\n" % number)
+        with open(second.folder + "/hosts", "w", encoding="ascii") as hosts:  # the stray member's address comes first
+            hosts.write(f"{self.net}.1 all.test\n{self.net}.2 all.test\n")
+        self.shell(f"unshare --mount sh -c 'mount --bind {hosts.name} /etc/hosts && "
+                   f"echo name | {clog()} --server all.test append'")
         remote = second.folder + "/remote"
         mount = self.spawn(self.command([1, 2], "mount", remote), stderr=subprocess.DEVNULL)
         until(lambda: os.path.exists(remote + "/append"), what="it has mounted")
@@ -122,7 +126,7 @@ class EmptyFounder(package_case.Scenarios, StrayTest):
         urls = [f"http://{self.net}.{number}:8080" for number in (1, 2)]
         self.in_both(lambda language: package_case.Driver(self, language, urls, token=token)
                      .call("append", "log", b"package\n"))
-        self.assertEqual(read(second.path("log/stream")), b"0\n1\n2\n3\n4\n5\nmount\n" + 2 * b"package\n")
+        self.assertEqual(read(second.path("log/stream")), b"0\n1\n2\n3\n4\n5\nname\nmount\n" + 2 * b"package\n")
 
     def test_it_stays_stray_without_the_others_and_stands_in_for_no_backup(self):
         first, second, third = self.members
