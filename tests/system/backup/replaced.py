@@ -113,6 +113,8 @@ class Recovered(ReplacedTest):
         self.assertEqual(stray.stop(), 0)
         self.clog("recover", stray.data, "--yes", "--force")
         stray.start()
+        self.assert_told(stray, "event=stray_member")
+        self.clog("cluster", "override", number=3)
         printed = b"before\n"
         for number in range(10):  # reads go to all servers in turn
             self.clog("append", feed=b"stray\n", number=3)
