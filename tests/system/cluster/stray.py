@@ -47,9 +47,7 @@ class StrayTest(ClusterTest):
         until(lambda: all(self.health(member).startswith(text) for member in members), 30, f"the health is {text!r}")
 
     def await_leader(self, member):
-        """Until the member has a leader again that is not one of those that have stopped."""
-        until(lambda: subprocess.run(["timeout", "5", "mkdir", member.path("led")], capture_output=True).returncode == 0
-              or os.path.exists(member.path("led")), 60, "the others have a leader")
+        until(lambda: self.leader(member) in ("n2", "n3"), 60, "the others have a leader")
 
     def lose_disk(self, member, listen_ms=FOR_EVER_MS):
         self.assertEqual(member.stop(), 0)
