@@ -204,6 +204,7 @@ struct spool_log {
 	struct progress_loss untold;
 	uid_t untold_uid;
 	const char *untold_reason;
+	bool is_untold_estimated;
 	struct observe_limit holes;
 	uint64_t tell_ms;
 };
@@ -482,7 +483,8 @@ void report_log(struct spool_log *log);
 /* Sets the metrics. */
 void report_update(struct spool *spool);
 /* Counts dropped lines. Their event follows; its reason is a static sentence. */
-void report_loss(struct spool_log *log, const struct progress_loss *loss, uid_t uid, const char *reason);
+void report_loss(struct spool_log *log, const struct progress_loss *loss, uid_t uid, const char *reason,
+                 bool is_estimated);
 void report_hole(const struct queue *queue, uint64_t size);
 void report_repeat(const struct spool_log *log, uint64_t lines, const char *reason);
 /* Something in the directory has failed: `action` says what, as in "cannot sync". */

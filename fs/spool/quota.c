@@ -17,19 +17,17 @@
 #define SLACK_SIZE_MAX (1U << 20)
 #define SLACK_FILES_MAX 32U
 #define BEHIND_SIZE (16U << 20) /* of an excess, beyond which a drop may take shortcuts */
-#define ESTIMATED "; the number of lines is an estimate"
-#define REASONS(text) {text, text ESTIMATED}
 
 struct measure {
 	uint64_t byte_weight;
 	uint64_t file_weight;
 	uint64_t slack_max;
-	const char *reasons[2];
+	const char *reason;
 };
 
-static const struct measure by_size = {1, 0, SLACK_SIZE_MAX, REASONS("the spool has reached --spool-size")};
-static const struct measure by_disk = {1, FILE_SIZE, SLACK_SIZE_MAX, REASONS("the spool's disk is nearly full")};
-static const struct measure by_files = {0, 1, SLACK_FILES_MAX, REASONS("too many closed files have unsent lines")};
+static const struct measure by_size = {1, 0, SLACK_SIZE_MAX, "the spool has reached --spool-size"};
+static const struct measure by_disk = {1, FILE_SIZE, SLACK_SIZE_MAX, "the spool's disk is nearly full"};
+static const struct measure by_files = {0, 1, SLACK_FILES_MAX, "too many closed files have unsent lines"};
 
 struct dropping {
 	struct lane_job job;
@@ -112,8 +110,8 @@ static void take_queue(const struct dropping *dropping, const struct round_queue
 	*unsaved = (struct amount){unsaved->size + dropped.size, unsaved->files + dropped.files};
 	sender->is_dirty = true;
 	progress_add_loss(&sender->progress.loss, &copy->dropped);
-	report_loss(queue->log, &copy->dropped, (uid_t)queue->user,
-	            dropping->measure->reasons[dropping->round.is_estimated]);
+	report_loss(queue->log, &copy->dropped, (uid_t)queue->user, dropping->measure->reason,
+	            dropping->round.is_estimated);
 }
 
 static void destroy(struct dropping *dropping)

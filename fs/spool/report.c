@@ -68,25 +68,31 @@ static void warn(const struct spool_log *log, uid_t uid, uint64_t subject, const
 
 static void tell_loss(struct spool_log *log)
 {
+	char reason[REFUSALS_LINE_SIZE / 2];
+	(void)snprintf(reason, sizeof reason, "%s%s", log->untold_reason,
+	               log->is_untold_estimated ? "; the number of lines is an estimate" : "");
 	observe_event(OBSERVE_ERROR, "spool_lost", OBSERVE_TEXT("log", log->about.name),
 	              OBSERVE_TEXT("file", log->untold.name), OBSERVE_NUMBER("uid", log->untold_uid),
 	              OBSERVE_NUMBER("lines", log->untold.lines), OBSERVE_NUMBER("bytes", log->untold.size),
-	              OBSERVE_NUMBER("limit", quota_limit(log->spool)), OBSERVE_TEXT("reason", log->untold_reason));
+	              OBSERVE_NUMBER("limit", quota_limit(log->spool)), OBSERVE_TEXT("reason", reason));
 	warn(log, log->untold_uid, 0, "this user's oldest lines were dropped", log->untold_reason);
 	log->untold = (struct progress_loss){0};
+	log->is_untold_estimated = false;
 	log->tell_ms = uv_now(log->spool->loop) + TELL_MS;
 }
 
-void report_loss(struct spool_log *log, const struct progress_loss *loss, uid_t uid, const char *reason)
+void report_loss(struct spool_log *log, const struct progress_loss *loss, uid_t uid, const char *reason,
+                 bool is_estimated)
 {
 	if (loss->lines == 0)
 		return;
-	if (log->untold.lines > 0 && (log->untold_uid != uid || log->untold_reason != reason))
+	if (log->untold.lines > 0 && log->untold_uid != uid)
 		tell_loss(log);
 	observe_add(OBSERVE_SPOOL_LOST, loss->lines);
 	progress_add_loss(&log->untold, loss);
 	log->untold_uid = uid;
 	log->untold_reason = reason;
+	log->is_untold_estimated = log->is_untold_estimated || is_estimated;
 }
 
 void report_hole(const struct queue *queue, uint64_t size)

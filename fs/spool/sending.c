@@ -121,7 +121,7 @@ static void take_apart(struct spool_log *log)
 		                                                first->time_ns);
 		progress_add_loss(&sender->progress.loss, &loss);
 		report_loss(log, &loss, (uid_t)queue->user,
-		            "their batch was refused, and the full spool had dropped later lines");
+		            "their batch was refused, and the full spool had dropped later lines", false);
 	}
 	progress_add_loss(&sender->progress.loss, &sender->progress.batch.loss);
 	end_batch(log);
