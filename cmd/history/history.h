@@ -5,18 +5,18 @@
  * The members know nothing of it: a reader with `keep` holds their retention back until a copy is proven. clog never
  * deletes a file of history, and keeps no manifest, lock or cache. docs/internals/formats.md has the names and bytes.
  *
- *     history_file.h   writes, checks and decodes one file
- *     place.h          stores, fetches and lists files: place_folder.c in a folder, place_rclone.c through rclone
+ *     history_file.h     writes, checks and decodes one file
+ *     place.h            stores, fetches and lists files, with place_folder.c or place_rclone.c
  *     rclone_settings.h  keeps the user's settings of rclone from changing what it does for clog
- *     rclone_error.h   finds the cause in rclone's messages
- *     life.h           the files of one life of a log. Their names are the index
- *     lineage.h        notices files and a cluster that have other records at the same offsets
- *     transfer.h       stores or fetches one file on a thread of its own
- *     save.h           `clog history save`, with the rules that make it safe
- *     cut.h            reads the records of one file from the cluster
- *     inventory.h      `clog history check`
- *     playback.h       gives a life's records in order, for cmd/search/past.h
- *     pieces.h         parks a file's records in a temporary file, for a merge of many logs
+ *     rclone_error.h     finds the cause in rclone's messages
+ *     life.h             the files of one life of a log. Their names are the index
+ *     lineage.h          notices files and a cluster that have other records at the same offsets
+ *     transfer.h         stores or fetches one file on a thread of its own
+ *     save.h             `clog history save`, with the rules that make it safe
+ *     cut.h              reads the records of one file from the cluster
+ *     inventory.h        `clog history check`
+ *     playback.h         gives a life's records in order, for cmd/search/past.h
+ *     pieces.h           parks a file's records in a temporary file, for a merge of many logs
  *
  * Calls that return an errno use these: -ENOENT for a file that is not there, -EBADMSG for a damaged one, and
  * -EPROTONOSUPPORT for one of a newer version. Any other is a failure of the place, and says nothing about the file. */

@@ -24,8 +24,8 @@ struct playback {
 	struct life life;
 	uint64_t until_ns;
 	size_t sharers; /* the number of playbacks that share the memory and the transfers; at least 1 */
-	/* The record that the next file must continue: at first none, and then the last one of each file that is opened.
-	 * A caller that has got records elsewhere meanwhile sets it. */
+	/* The record that the next file must continue: at first none, and then the last one of each file that is
+	 * opened. A caller that has got records elsewhere meanwhile sets it. */
 	struct lineage_mark last;
 	/* For the caller to read. */
 	struct history_records records; /* its current record is the result */
