@@ -289,7 +289,7 @@ class Rights(member.MemberTest):
         self.assertEqual([(event["door"], event["principal"]) for event in events], [(door, principal)])
         event, command = events[0], events[0]["command"]
         self.assertIn(command, row.events.split())
-        of_cluster = row is OF_MEMBERS or command in ("set", "raise", "compression", "ids")
+        of_cluster = row is OF_MEMBERS or command in ("set", "raise", "compression", "ids", "override_stray")
         self.assertRegex(event["log"], "^log$" if of_cluster else f"^{words['LOG']}(-new|@1)?$")
         fields = {"create_reader": {"key": "new"}, "move_reader": {"offset": "0"}, "remove_reader": {"offset": "1"},
                   "skip": {"offset": "2"}, "raise": {"to": "3"}, "ids": {"seconds": "300"},
