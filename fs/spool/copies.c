@@ -48,19 +48,32 @@ static bool is_copied(const struct round *round, const struct queue *queue)
 	return queue->round == round;
 }
 
-/* Adds the queue, or first the oldest one of its file that the round lacks. Returns false if that one cannot be read now. */
-static bool add_in_order(struct round *round, struct queue *queue)
+/* Returns false if the round has `limit` queues, or if this one is being dropped or cannot be read now. */
+static bool add_to_batch(struct round *round, struct queue *queue, size_t limit)
 {
-	struct queue *older = shares_older(queue);
-	for (; older != nullptr && !is_copied(round, older); older = shares_older(queue))
-		queue = older;
-	if (queue->round != nullptr || queue->in_share.set == nullptr)
+	if (is_copied(round, queue))
+		return true;
+	if (round->queue_count == limit || queue->round != nullptr || queue->in_share.set == nullptr)
 		return false;
+	const struct queue *const older = shares_older(queue);
 	struct round_queue *const copy = add(round, queue);
 	copy->older = older != nullptr ? older->file.number : 0;
 	copy->rank = queue->log->sender.is_behind ? queue->share->turn : 0;
 	queue->round = round;
 	return true;
+}
+
+/* The same, but first it adds the older queues of that file. */
+static bool add_in_order(struct round *round, struct queue *queue, size_t limit)
+{
+	const struct queue *const older = shares_older(queue);
+	const struct sorted_node *const last = older != nullptr ? &older->in_sealed : nullptr;
+	struct sorted_node *node = last != nullptr && !is_copied(round, older) ? sorted_find(last->set, last->major)
+	                                                                       : nullptr;
+	for (; node != nullptr; node = node != last ? sorted_next(node) : nullptr)
+		if (!add_to_batch(round, SORTED_ITEM(node, struct queue, in_sealed), limit))
+			return false;
+	return add_to_batch(round, queue, limit);
 }
 
 /* Once a batch has been full, users take turns: each gets all the room that it needs, starting with the one who has
@@ -76,11 +89,8 @@ int copies_for_batch(struct round *round, struct spool_log *log)
 	for (const struct share *share = shares_first(log); share != nullptr; share = shares_next(share)) {
 		const size_t first = round->queue_count;
 		struct sorted_node *node = share->right == 0 ? sorted_first(&share->ready) : nullptr;
-		for (size_t tries = 0; node != nullptr && tries < each; tries++) {
-			struct queue *const queue = SORTED_ITEM(node, struct queue, in_share);
-			const bool is_added = !is_copied(round, queue) && add_in_order(round, queue);
-			node = is_added && !is_copied(round, queue) ? node : sorted_next(node);
-		}
+		while (node != nullptr && add_in_order(round, SORTED_ITEM(node, struct queue, in_share), first + each))
+			node = sorted_next(node);
 		set_limit(round, first, node);
 	}
 	qsort(round->queues, round->queue_count, sizeof *round->queues, compare);

@@ -98,7 +98,7 @@ int directory_open(struct directory *dir, const char *path, struct clog_error *e
 		directory_close(dir);
 		return rc;
 	}
-	if (is_new) /* the parent may be unreadable, and most filesystems sync a new folder's name with its first file */
+	if (is_new) /* the parent may be unreadable; a journal then syncs the name with the first file */
 		(void)directory_sync_folder(dir, "..");
 	dir->has_leases = try_lease(dir, PROBE, O_CREAT) == 0;
 	return 0;

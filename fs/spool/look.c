@@ -1,8 +1,8 @@
 /* look: finds what was written to the queues, and seals the closed ones.
  *
- * A write by passthrough sends no request, and an inotify event for each would slow it down. So a queue is *awake* while
- * it changes, and a *sweep* of one or more looks covers all such queues every LOOK_MS. After that it *rests*, until a
- * single event from its file says that it has changed again. A sealed queue needs no event. */
+ * A write by passthrough sends no request, and an inotify event for each would slow it down. So a queue is *awake*
+ * while it changes, and a *sweep* of one or more looks covers all such queues every LOOK_MS. After that it *rests*,
+ * until a single event from its file says that it has changed again. A sealed queue needs no event. */
 #include "fs/spool/private.h"
 
 #include "base/clock/clock.h"
@@ -307,7 +307,8 @@ static void start(struct spool *spool)
 	lane_add(&spool->calls, &look->job);
 }
 
-/* While lines are unsent, a few queues each second get a look: it finds those that were removed, and measures the disk. */
+/* While lines are unsent, a few queues each second get a look: it finds those that were removed, and measures the
+ * disk. */
 static void patrol(struct spool *spool)
 {
 	struct spool_look *const all = &spool->look;

@@ -1,5 +1,5 @@
-/* persist: the blocking work of a *save*. It makes a log's progress durable, and then gives up what that has made needless. It has its own copy of the
- * progress, so it can run on any thread.
+/* persist: the blocking work of a *save*. It makes a log's progress durable, and then gives up what that has made
+ * needless. It has its own copy of the progress, so it can run on any thread.
  *
  * In this order it syncs the lines of a new batch, writes the progress, removes the queues that are done with, and
  * frees space. If it fails, nothing was freed that the state before needs. */

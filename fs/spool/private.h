@@ -458,8 +458,8 @@ void sending_hurry(struct spool *spool);
 void saving_review(struct spool_log *log);
 /* Begins saves for the logs whose turn it is. */
 void saving_plan(struct spool *spool);
-/* Begins one at once. Calls done(arg, status) later, unless it returns -ENOMEM. */
-[[nodiscard]] int saving_start(struct spool_log *log, void (*done)(void *arg, int status), void *arg);
+/* Begins one at once. Calls then(arg, status) later, unless it returns -ENOMEM. */
+[[nodiscard]] int saving_start(struct spool_log *log, void (*then)(void *arg, int status), void *arg);
 /* When a save may remove the queue; TIMER_NEVER: not as it is. */
 uint64_t saving_retire_ms(const struct queue *queue);
 /* Whether a save would free some of its bytes. */

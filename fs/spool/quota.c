@@ -1,7 +1,7 @@
 /* quota: a full spool drops the oldest lines of the user who has the most, one round at a time.
  *
- * It has three limits, and each weighs a user's queues in its own way: its size, the room on its disk, and the number of
- * closed files. A drop lowers the same weight that has exceeded its limit. */
+ * It has three limits, and each weighs a user's queues in its own way: its size, the room on its disk, and the number
+ * of closed files. A drop lowers the same weight that has exceeded its limit. */
 #include "fs/spool/private.h"
 
 #include <sys/param.h>
@@ -169,8 +169,11 @@ static void start(struct spool *spool, const struct measure *measure, struct acc
 		destroy(dropping); /* the end of the round that has the oldest queue wakes the spool */
 		return;
 	}
-	for (size_t i = 0; i < dropping->round.queue_count; i++)
-		copies_queue(&dropping->round.queues[i])->log->sender.is_dropping = true;
+	for (size_t i = 0; i < dropping->round.queue_count; i++) {
+		struct log_sender *const sender = &copies_queue(&dropping->round.queues[i])->log->sender;
+		sender->is_dropping = true;
+		dropping->drop.frees = dropping->drop.frees || sender->has_failed; /* its save may need the room */
+	}
 	quota->excess = excess;
 	quota->drop = dropping;
 	lane_add(&spool->drops, &dropping->job);
@@ -192,7 +195,8 @@ static void end_line(struct account *account)
 	look_stir(queue);
 }
 
-/* Unfinished lines may take half of the spool. The other half lets them be sent before they would have to be dropped. */
+/* Unfinished lines may take half of the spool. The other half lets them be sent before they would have to be
+ * dropped. */
 static void end_lines(struct spool *spool)
 {
 	const uint64_t limit = MAX(quota_limit(spool) / 2, SERVICE_RECORD_SIZE_MAX);

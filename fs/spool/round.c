@@ -204,7 +204,7 @@ static void take_piece(struct pass *pass, struct round_queue *queue, struct prog
 	                                                          piece->time_ns, &room);
 	uint64_t position = piece->begin;
 	while (position < piece->end && !pass->is_full && pass->hole_end == 0) {
-		const uint64_t leap = pass->lines > 0 ? leap_size(pass, queue, piece->end - position) : 0;
+		const uint64_t leap = position > piece->begin ? leap_size(pass, queue, piece->end - position) : 0;
 		const uint64_t leapt_lines = leap > 0 ? leap * pass->lines / (position - piece->begin) : 0;
 		size_t size = MIN(piece->end - position - leap, LINE_SIZE_MAX);
 		if (!read_bytes(pass, queue, size, position + leap))

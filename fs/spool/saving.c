@@ -60,7 +60,8 @@ static void take_queue(struct spool_log *log, const struct persist_queue *copy, 
 	if (copy->sync_error != 0)
 		report_failure(log->spool, queue->file.path, "cannot sync", copy->sync_error);
 	queue->synced = copy->synced;
-	/* Also if the filesystem has refused, or each look would ask for another save. The next try begins at 0 again. */
+	/* Also if the filesystem has refused, or each look would ask for another save. The next try begins at 0
+	 * again. */
 	if (is_saved && copy->frees)
 		queue->freed = copy->row.sent.position;
 	queue->has_dropped = queue->has_dropped || (!is_saved && copy->frees);

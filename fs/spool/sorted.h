@@ -7,7 +7,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* Part of an item, which stays in place while it is in a set. All zeros is in none. The owner may read the last three. */
+/* Part of an item, which stays in place while it is in a set. All zeros is in none. The owner may read it. */
 struct sorted_node {
 	struct sorted_node *left;
 	struct sorted_node *right;

@@ -85,7 +85,8 @@ static void visit(struct spool_log *log, const struct service_state *state)
 }
 
 /* The *patrol* visits logs that have not asked for it, to find what has changed in the cluster: all of them after a
- * change of its logs or settings, and a few each second while lines are unsent. Its pace does not depend on their number. */
+ * change of its logs or settings, and a few each second while lines are unsent. Its pace does not depend on their
+ * number. */
 static void patrol(struct spool *spool)
 {
 	const uint64_t now_ms = uv_now(spool->loop);

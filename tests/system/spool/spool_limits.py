@@ -90,6 +90,17 @@ class Turns(LimitTest):
         times = {log: os.stat(f"{self.mount}/{log}/records/0").st_mtime_ns for log in (*logs, "quiet")}
         self.assertLess(sorted(times, key=times.get).index("quiet"), 50)
 
+    def test_the_many_queues_of_one_file_keep_their_order_when_the_clock_was_set_back(self):
+        self.start()
+        add(self.at("a"), b"")
+        self.assertEqual(self.member.stop(), 0)
+        [folder] = glob.glob(self.member.spool + "/log.*")
+        for number in range(600):
+            add(path := f"{folder}/{number + 1:016x}-0-0-a", numbered(number, 1))
+            os.utime(path, (1700000000 - number,) * 2)
+        self.member.start()
+        self.await_stream(numbered(0, 600))
+
 
 class Drops(LimitTest):
     def test_a_drop_frees_little_more_than_it_must(self):
