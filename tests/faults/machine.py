@@ -21,6 +21,7 @@ FAKETIME = "/usr/$LIB/faketime/libfaketimeMT.so.1"
 SHUTDOWN = 0x8004587D  # ioctl of ext4: from here on nothing more gets to the disk
 NO_LOG_FLUSH = struct.pack("I", 2)
 ASK_S = 5
+SPOOL_SIZE = 16 << 20  # so that a greedy user can fill it, but no other logger in any outage
 
 
 def run(*command, feed=None):
@@ -172,7 +173,8 @@ class Machine:
     def spawn(self, command):
         """Starts the program that serves the mount."""
         if self.spool:
-            command = [f"--uts=/run/uts.{self.name}", *command, "--spool", self.spool]
+            command = [f"--uts=/run/uts.{self.name}", *command, "--spool", self.spool, "--spool-size",
+                       str(SPOOL_SIZE), "--allow-other", "--mode", "666"]
         command = ["nsenter", f"--net=/run/netns/{self.name}", *command]
         with open(f"{self.folder}/said", "ab") as said:
             self.process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=said, stderr=said)

@@ -7,9 +7,9 @@ everything right, waits until appends succeed at each member again, stops all, a
 logs to the checker. Prints what was done, and exits 1 when anything was not as it has to be. Every kind
 of consumer works on a third log (delivery_load.py), and every interface on the keys of a fourth (keys_load.py).
 Loggers write to `buffered` in a fifth (buffered_load.py), and writers retry blindly with ids in a sixth (ids_load.py).
-Other loggers write to `spool/` in a seventh (spool_load.py), and programs with threads use every kind of file
-(threads_load.py). With --kafka, Kafka's producers and a consumer group work, too (kafka_load.py). With --compress,
-compression is on, and segments are so small that most records end up in compressed packs.
+Several users write to `spool/` in a seventh, beside a greedy one (spool_load.py), and programs with threads use every
+kind of file (threads_load.py). With --kafka, Kafka's producers and a consumer group work, too (kafka_load.py). With
+--compress, compression is on, and segments are so small that most records end up in compressed packs.
 """
 
 import os

@@ -3,11 +3,13 @@
     spool_check.py FOLDER
 
 Lines are whole, in order, and have their host, file and time. Only a power cut loses any, and only unsynced ones; it
-may tear a file's last line. A repeat needs its event. No call fails while the mount lives.
+may tear a file's last line. A repeat needs its event. No call fails while the mount lives. All that holds beside a
+greedy user (spool_greedy.py) who keeps the spool full: only that user's lines are dropped, and no record mixes users.
 
 FOLDER and the histories are laid out as for buffered_check.py. These kinds of calls differ:
 
     open          its TEXT is [MOUNT, NAME, IDENTITY]. Opens with the same identity are of one file, one after another
+    visit         the same by root, of another user's file, which may be missing
     begin         comes before each write, with its TEXT, because a power cut may kill the logger within the write
     append_write  a write with O_APPEND alone, which passthrough handles. `write` and `sync_write` come as requests
     rename, truncate, ftruncate, remove
@@ -21,6 +23,8 @@ Each line begins with "FILE:NUMBER ", and the numbers of a logger rise. A failed
     removed      its member left the cluster, so that lines stay in its spool
     repeated     it logged spool_repeated for the log in that time
     passthrough  it has passthrough
+    overflowed   it logged spool_lost for the greedy user
+    crowded      it logged spool_lost for another user
 """
 
 import collections
@@ -31,10 +35,12 @@ import sys
 import stores
 from buffered_check import Findings, rows
 
+LOG = "spooled"
+GREEDY_UID, GREEDY_FILE, GREEDY_BYTE = 61002, "greedy.log", b"G"  # no other user's line has that byte
 ROTATIONS = ("rename", "truncate", "ftruncate", "remove")
 # A run proves too little with less than this.
 LEAST = {"lines synced": 100, "closes within a line": 1, "append_write": 1, "write": 1, "sync_write": 1,
-         "fsync": 1, **dict.fromkeys(ROTATIONS, 1)}
+         "fsync": 1, "visit": 1, "overflows": 1, **dict.fromkeys(ROTATIONS, 1)}
 
 
 class Line:
@@ -95,6 +101,7 @@ class Checker(Findings):
         self.times = collections.defaultdict(list)  # (mount, kind) -> [(start, end)]
         for mount, kind, *times in mounts:
             self.times[mount, kind].append(tuple(times))
+        self.counts["overflows"] = sum(kind == "overflowed" for _, kind in self.times)
         self.first_open = collections.defaultdict(lambda: math.inf)  # mount -> the end of the first one to succeed
         self.failures = []  # (file, kind, end, result)
         for call in calls:
@@ -105,7 +112,7 @@ class Checker(Findings):
         self.by_body = {body: line for line in self.lines for body in (line.body, line.body[:line.accepted]) if body}
 
     def take(self, name, kind, start, end, result, text):
-        if kind == "open":
+        if kind in ("open", "visit"):
             self.files[name] = File(start, *text)
         file = self.files[name]
         if kind == "begin":
@@ -130,8 +137,8 @@ class Checker(Findings):
     def check_failure(self, file, kind, end, result):
         """No call fails because of the cluster. But a new member may not know the log yet, and says EHOSTUNREACH if it
         knows that it is behind."""
-        is_new = kind == "open" and file.start < self.first_open[file.mount]
-        if result == "ENOENT" and kind in ROTATIONS or result in ("ENOENT", "EHOSTUNREACH") and is_new:
+        is_new = kind in ("open", "visit") and file.start < self.first_open[file.mount]
+        if result == "ENOENT" and kind in ("visit", *ROTATIONS) or result in ("ENOENT", "EHOSTUNREACH") and is_new:
             return
         cause = "cut" if kind == "append_write" and self.times[file.mount, "passthrough"] else "down"
         if not self.happened(file.mount, cause, file.start, end):
@@ -182,6 +189,12 @@ class Checker(Findings):
             kind = "torn"
         self.complaints[kind].append(f"record {offset} is no whole line: {body[:60]!r}, {len(body)} bytes, {headers}")
 
+    def check_greedy(self, offset, body, headers):
+        """Its lines may be cut or missing, and their loss is reported."""
+        self.counts["greedy records"] += 1
+        if "clog.lost" not in headers and body.strip(GREEDY_BYTE):
+            self.complaints["mixed"].append(f"record {offset} of the greedy user has {body.strip(GREEDY_BYTE)[:60]!r}")
+
     def check_order(self):
         last = {}  # identity -> its last line so far that is in the log
         for line in self.lines:
@@ -216,7 +229,9 @@ class Checker(Findings):
                 self.complaints["unended"].append(f"record {offset} has no newline at its end: {record[:40]!r}")
             if not time:
                 self.complaints["timeless"].append(f"record {offset} has no producer's time: {record[:40]!r}")
-            if line := self.by_body.get(body):
+            if headers.get("clog.file") == GREEDY_FILE:
+                self.check_greedy(offset, body, headers)
+            elif line := self.by_body.get(body):
                 self.check_record(line, offset, time, headers)
             else:
                 strays.append((offset, body, time, headers))
@@ -225,6 +240,8 @@ class Checker(Findings):
         self.check_order()
         for file in self.files.values():
             self.check_losses(file)
+        for mount in [mount for (mount, kind), times in self.times.items() if kind == "crowded" and times]:
+            self.complaints["crowded"].append(f"{mount} has dropped lines of a user who is not the greedy one")
         for failure in self.failures:
             self.check_failure(*failure)
         return self.conclude(LEAST)

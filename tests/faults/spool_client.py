@@ -1,9 +1,9 @@
 """A logger of a fault test: writes to files in a log's `spool/`, and notes each call as spool_check.py describes.
 
-    spool_client.py LOG MOUNT FOLDER CLIENT SEED NAME
+    spool_client.py LOG MOUNT FOLDER CLIENT SEED NAME UID
 
 Its arguments and its end are those of buffered_client.py. SIGTERM ends it between two writes. It takes turns between
-the file NAME, which is its own, and a file that the mount's loggers share.
+the file NAME, which is its own, and a file that the mount's loggers share. That belongs to the user who is not root.
 """
 
 import itertools
@@ -15,11 +15,14 @@ import time
 import buffered_client
 from nemesis import wait
 from spool_check import ROTATIONS
+from spool_greedy import become
 
 SHARED = "shared.log"
-APPEND = "append_write", os.O_APPEND
-OPENS = (APPEND, ("write", 0), ("append_write", os.O_APPEND | os.O_TRUNC), APPEND, ("write", os.O_TRUNC), APPEND,
-         ("sync_write", os.O_APPEND | os.O_SYNC))  # the kind of a file's writes, and its flags
+APPENDS = os.O_WRONLY | os.O_APPEND
+APPEND = "append_write", APPENDS
+OPENS = (APPEND, ("write", os.O_WRONLY), ("append_write", APPENDS | os.O_TRUNC), APPEND,
+         ("write", os.O_WRONLY | os.O_TRUNC), APPEND, ("sync_write", APPENDS | os.O_SYNC),
+         ("write", os.O_RDWR))  # the kind of a file's writes, and its flags
 LONG_CHANCE, LONG_SIZE = 1 / 200, 20_000  # of a line that spans pages, so that a power cut can tear it
 ROTATION_CHANCE = 1 / 20  # after a burst
 
@@ -69,8 +72,8 @@ class Logger(buffered_client.Logger):
         shared = (self.client + number) % 3 == 0
         kind, flags = OPENS[(self.client + number) % len(OPENS)]
         name, identity = (SHARED, self.name) if shared else (self.own, f"{self.client}/{self.generation}")
-        path = f"{self.log}/spool/{name}"
-        self.handle = self.call("open", os.open, path, flags | os.O_WRONLY | os.O_CREAT,
+        path, visits = f"{self.log}/spool/{name}", shared and os.getuid() == 0
+        self.handle = self.call("visit" if visits else "open", os.open, path, flags | (0 if visits else os.O_CREAT),
                                 text=[self.mount, name, identity])
         if self.handle is None:
             wait(0.2)
@@ -92,7 +95,8 @@ class Logger(buffered_client.Logger):
 
 
 def main():
-    logger = Logger(*sys.argv[1:])
+    logger = Logger(*sys.argv[1:-1])
+    become(int(sys.argv[-1]))
     signal.signal(signal.SIGTERM, lambda *_: setattr(logger, "ending", True))
     for number in itertools.count():
         stopping = os.path.exists(logger.stop)

@@ -1,11 +1,13 @@
 """The loggers of a fault test that write to `spool/` of one log: some at each member, and at a `clog mount` on a
-machine of its own. Each spool lies on its machine's disk. FAULTS has the faults that matter most to a spool."""
+machine of its own. They belong to several users, beside a greedy one. Each spool lies on its machine's disk. FAULTS has
+the faults that matter most to a spool."""
 
 import collections
 import contextlib
 import json
 import math
 import os
+import re
 import signal
 import subprocess
 import sys
@@ -16,11 +18,12 @@ import stores
 from buffered_check import rows
 from buffered_load import STUCK_S, events, reconnect
 from harness import DISK_SIZE
-from machine import Outpost, ask, run, until
+from machine import SPOOL_SIZE, Outpost, ask, run, until
+from spool_check import GREEDY_FILE, GREEDY_UID, LOG
+from spool_greedy import CAPPED_LOG
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-LOG = "spooled"
-NAMES = ("a.log", "b.log", "c.log")  # a machine has a logger for each
+USERS = {"a.log": 0, "b.log": 61001, "c.log": 61001, GREEDY_FILE: GREEDY_UID}  # a machine has a logger for each
 OUTPOST = 100  # the number of its machine
 
 
@@ -32,6 +35,12 @@ def flush(folder):
                 handle = os.open(f"{parent}/{name}", os.O_RDONLY)
                 os.fsync(handle)
                 os.close(handle)
+
+
+def losers(machine):
+    """The users whose lines its spool has dropped."""
+    with open(f"{machine.folder}/said", "rb") as said:
+        return set(map(int, re.findall(rb"event=spool_lost .* uid=(\d+) ", said.read())))
 
 
 class Load:
@@ -53,6 +62,9 @@ class Load:
         harness = self.harness
         log = f"{harness.machines[0].mount}/{LOG}"
         until(lambda: ask("mkdir", "-p", log) is not None and harness.agree(LOG), STUCK_S, "there is a log for spools")
+        capped = f"{harness.machines[0].mount}/{CAPPED_LOG}"
+        until(lambda: ask("sh", "-c", f"mkdir -p {capped} && echo cap=1MiB > {capped}/retention") is not None, STUCK_S,
+              "there is a log for the greedy user")
         outpost = Outpost(OUTPOST, harness.folder, harness.programs, DISK_SIZE, kafka=False)
         harness.outposts.append(outpost)
         outpost.add_spool()
@@ -64,14 +76,21 @@ class Load:
         for machine in self.machines():
             if not machine.writers and "as requests" not in until(lambda: machine.ask("status/spool"), STUCK_S):
                 self.mounts.append((machine.name, "passthrough", 0, math.inf))
-            for name in NAMES:
+            for name in USERS:
                 if (machine, name) in self.loggers and self.runs(machine, name):
                     continue
-                self.clients += 1
-                command = [sys.executable, "-B", f"{HERE}/spool_client.py", f"{machine.mount}/{LOG}", machine.name,
-                           self.folder, str(self.clients), str(self.harness.options.seed), name]
+                command = [sys.executable, "-B", *map(str, self.arguments(machine, name))]
                 self.loggers[machine, name] = subprocess.Popen(command, stdin=subprocess.DEVNULL)
                 machine.writers.append(self.loggers[machine, name])
+
+    def arguments(self, machine, name):
+        seed = self.harness.options.seed
+        if name == GREEDY_FILE:
+            first_size = 0 if (machine, name) in self.loggers else SPOOL_SIZE * 5 // 4
+            return f"{HERE}/spool_greedy.py", machine.mount, self.folder, seed, first_size
+        self.clients += 1
+        return (f"{HERE}/spool_client.py", f"{machine.mount}/{LOG}", machine.name, self.folder, self.clients, seed,
+                name, USERS[name])
 
     def runs(self, machine, name):
         """Whether a logger runs. Fails if it has failed."""
@@ -114,6 +133,8 @@ class Load:
             mounts += [(machine.name, "down", *times) for times in machine.downs()]
             mounts += [(machine.name, "cut", *times) for times in machine.cuts]
             mounts += [(machine.name, "removed", 0, math.inf)] * machine.departed
+            mounts += [(machine.name, "overflowed" if uid == GREEDY_UID else "crowded", 0, math.inf)
+                       for uid in losers(machine)]
         with open(f"{self.folder}/mounts", "w", encoding="ascii") as file:
             file.writelines(json.dumps(row) + "\n" for row in mounts)
         return spool_check.Checker(rows(f"{self.folder}/*.history"), mounts)
@@ -137,6 +158,9 @@ class Load:
         checker, member = self.checker(), self.harness.members()[0]
         with contextlib.suppress(AssertionError):
             until(lambda: not checker.missing(self.bodies(member)), STUCK_S)
+        capped = f"{member.mount}/{CAPPED_LOG}"  # the lines of a removed log no longer count as waiting
+        until(lambda: ask("sh", "-c", f"rmdir {capped} || ! test -e {capped}") is not None, STUCK_S,
+              "the greedy user's log is removed")
         for machine in self.machines():
             until(lambda: self.is_empty(machine), STUCK_S, f"the spool of {machine.name} is empty")
         until(lambda: self.harness.agree(LOG), STUCK_S, "all members show the same spooled lines")

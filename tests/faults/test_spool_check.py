@@ -3,13 +3,14 @@
 import math
 import unittest
 
-from spool_check import LEAST, ROTATIONS, Checker
+from spool_check import GREEDY_FILE, LEAST, ROTATIONS, Checker
 
 MANY = [f"1.0:{number} x\n" for number in range(LEAST["lines synced"])]
 OPENED, WRITTEN, LATER = 100, 110, 200  # times of the file 3.0, to which the cases add calls
 FIRST, SECOND = "3.0:0 first\n", "3.0:1 second\n"
 HEADERS = {"1": ("n1", "a.log"), "2": ("n2", "shared.log"), "3": ("n3", "a.log")}  # by client
 CUT, DOWN = ("n3", "cut", LATER, LATER + 1), ("n3", "down", LATER, LATER + 1)
+GREEDY = {"clog.host": "n3", "clog.file": GREEDY_FILE}
 
 
 def writes(name, kind, time, text, result="ok"):
@@ -29,13 +30,14 @@ class Promises(unittest.TestCase):
                       ("1.1", "open", 9, 10, "ok", ["n1", "a.log", "1/0"]), *writes("1.1", "write", 11, "1.1:102 d\n"),
                       *(("1.1", kind, 12, 13, "ok", "") for kind in (*ROTATIONS, "close")),
                       ("2.0", "open", 1, 2, "ENOENT", ["n2", "shared.log", "2.0"]),
+                      ("2.2", "visit", 4, 4, "ok", ["n2", "shared.log", "2.2"]),
                       ("2.1", "open", 3, 4, "ok", ["n2", "shared.log", "2.1"]),
                       *writes("2.1", "sync_write", 5, "2.1:0 e\n"), ("2.1", "rename", 6, 7, "ENOENT", ""),
                       ("3.0", "open", OPENED, OPENED, "ok", ["n3", "a.log", "3/0"]),
                       *writes("3.0", "append_write", WRITTEN, FIRST + SECOND)]
         self.log = [record(text) for text in (*MANY, "2.1:0 e\n", "1.0:100 ab\n", "1.0:101 c\n", "1.1:102 d\n",
                                               FIRST, SECOND)]
-        self.mounts = []
+        self.mounts, self.overflows = [], [("n3", "overflowed", 0, math.inf)]
 
     def call(self, kind, result="ok", time=WRITTEN + 1):
         self.calls.append(("3.0", kind, time, time, result, ""))
@@ -46,7 +48,7 @@ class Promises(unittest.TestCase):
 
     def assert_found(self, *kinds):
         """Also puts the good run back."""
-        checker = Checker(self.calls, self.mounts)
+        checker = Checker(self.calls, self.mounts + self.overflows)
         broken = checker.check((text.encode(), *attributes) for text, *attributes in self.log)
         self.assertEqual((bool(broken), set(checker.complaints)), (bool(kinds), set(kinds)))
         self.setUp()
@@ -140,6 +142,31 @@ class Promises(unittest.TestCase):
         self.log.append(('{"lines":1}\n', 1, {"clog.lost": "1"}))
         self.assert_found("reported")
 
+    def test_only_the_greedy_user_loses_lines_to_a_full_spool(self):
+        loss = {"clog.lost": "1"}
+        self.log += [("GGG\n", 1, GREEDY), ("G\n", 1, GREEDY), ('{"lines":1}\n', 1, GREEDY | loss)]
+        self.assert_found()
+        for headers in record(FIRST)[2], {"clog.host": "n3"}:  # the second is for the lines of several files
+            self.replace(FIRST, ('{"lines":1}\n', 1, headers | loss))
+            self.assert_found("reported", "dropped")
+        self.mounts = [("n3", "crowded", 0, math.inf), CUT]  # the power cut would excuse the loss
+        self.replace(SECOND)
+        self.assert_found("crowded")
+
+    def test_no_record_mixes_two_users(self):
+        for new, kinds in (((SECOND, 1, GREEDY), ["mixed", "dropped"]),
+                           (("GG" + SECOND, 1, GREEDY), ["mixed", "dropped"]),
+                           (record("3.0:1 secGG\n"), ["garbled", "dropped"])):
+            self.replace(SECOND, new)
+            self.assert_found(*kinds)
+        self.log.append(("G\0\0G\n", 1, GREEDY))
+        self.assert_found("mixed")
+
+    def test_root_may_miss_another_users_file_but_is_never_refused(self):
+        for result, kinds in ("ENOENT", []), ("EIO", ["failed"]), ("ESTALE", ["failed"]):
+            self.calls.append(("3.1", "visit", LATER, LATER, result, ["n3", "shared.log", "3.1"]))
+            self.assert_found(*kinds)
+
     def test_a_repeat_needs_an_event_and_the_same_time(self):
         repeated = ("n3", "repeated", WRITTEN, LATER)
         for mounts, time, kinds in (([CUT, DOWN], 1, ["twice"]), ([("n1", "repeated", 0, LATER)], 1, ["twice"]),
@@ -192,7 +219,10 @@ class Promises(unittest.TestCase):
     def test_a_run_must_prove_something(self):
         self.calls, self.log = [], []
         self.assert_found("idle")
-        self.calls = [call for call in self.calls if call[1] != "rename"]
+        for kind in "rename", "visit":
+            self.calls = [call for call in self.calls if call[1] != kind]
+            self.assert_found("idle")
+        self.overflows = []
         self.assert_found("idle")
 
 
