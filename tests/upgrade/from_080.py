@@ -12,6 +12,7 @@ import versions  # before the next ones: it puts tests/system on the path
 from from_070 import Clients, Data, Formats  # noqa: F401
 from scribe import metric
 from spooled import APPEND, queues
+from users import MATE, acting_as
 from versions import NEW, OLD, read, until
 
 
@@ -78,6 +79,46 @@ class Spool(from_070.WithIds, from_040.From040):
                 lines += b"half of %d\n" % number
                 self.await_stream(lines)
         self.assert_told(self.member, "event=mount_continued", 3)
+
+    def switch(self, version):
+        self.member.put(version)
+        self.member.hand_over()
+
+    def test_lines_that_it_has_stranded_are_sent_and_go_on_after_the_way_back(self):
+        self.start(OLD)
+        os.mkdir(self.member.path("app"))
+        file = self.enterContext(open(self.member.path("app/spool/a.log"), "ab", buffering=0))
+        self.shell("rmdir mnt/app; mkdir mnt/app")
+        file.write(b"0\n")
+        self.run_program([versions.program(NEW), "spool", "send", self.mount], status=1)
+        self.assertIn("older version", self.complaint)
+        self.switch(NEW)
+        self.script(NEW, "clog spool send mnt")
+        self.switch(OLD)
+        file.write(b"1\n")
+        until(lambda: read(self.member.path("app/stream")) == b"0\n1\n", 60, "the log has both lines")
+
+    def test_no_open_joins_a_queue_that_it_has_shared(self):
+        self.member.options += ("--allow-other", "--mode", "666")
+        os.chmod(self.member.folder, 0o755)
+        self.start(OLD)
+        with acting_as(MATE):
+            files = [self.open("a.log")]
+        files.append(self.open("a.log"))
+        self.switch(NEW)
+        with acting_as(MATE):
+            files.append(self.open("a.log"))
+        files.append(self.open("a.log"))
+        for number, file in enumerate(files):
+            file.write(b"%d" % number)
+        self.assertEqual([read(path) for path in queues(self.spool)], [b"01", b"2", b"3"])
+        self.switch(OLD)
+        lines = b""
+        for file, line in zip([self.open("a.log"), *files[2:]], (b"01\n", b"2\n", b"3\n")):
+            file.write(b"\n")
+            os.fstat(file.fileno())
+            lines += line
+            self.await_stream(lines)
 
 
 class History(from_070.WithIds, from_040.From040):
