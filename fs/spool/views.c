@@ -9,6 +9,7 @@
 /* A use is the uid of write-only files, or one of these. */
 constexpr uint64_t USE_PLAIN = UINT64_MAX;     /* no backing file */
 constexpr uint64_t USE_MIXED = UINT64_MAX - 1; /* 0.8.0 has opened it for several users */
+constexpr uint64_t USE_ANY = UINT64_MAX - 2;   /* only in a search */
 
 /* The kernel tries again at once, so these limit only the detours of callers that have given up. */
 constexpr uint64_t DETOUR_MS = 60'000;
@@ -153,13 +154,14 @@ void views_clear(struct fs *fs)
 
 /* ---- Detours ---- */
 
-/* The caller's latest detour to a view of that name, or nullptr. */
-static struct detour *detour_of(const struct fs *fs, fuse_req_t req, uint64_t home)
+/* The caller's latest detour to a view of that name and use, or nullptr. */
+static struct detour *detour_of(const struct fs *fs, fuse_req_t req, uint64_t home, uint64_t use)
 {
 	const struct fuse_ctx *const caller = fuse_req_ctx(req);
 	for (size_t i = fs->spool.views->detour_count; i-- > 0;) {
 		struct detour *const detour = &fs->spool.views->detours[i];
-		if (detour->view->home == home && detour->uid == caller->uid && detour->pid == caller->pid)
+		if (detour->view->home == home && detour->uid == caller->uid && detour->pid == caller->pid &&
+		    (use == USE_ANY || detour->view->use == use))
 			return detour;
 	}
 	return nullptr;
@@ -209,7 +211,7 @@ int views_look_up(struct fs *fs, fuse_req_t req, bool may_open, uint64_t *node)
 	struct view *const first = find(fs, *node);
 	if (first == nullptr || !may_open)
 		return 0;
-	const struct detour *const detour = detour_of(fs, req, *node);
+	const struct detour *const detour = detour_of(fs, req, *node, USE_ANY);
 	struct view *view = detour != nullptr ? detour->view : taken_for(first, uid);
 	const int rc = view == nullptr && is_taken(first) && first->use != USE_PLAIN ? choose(fs, first, uid, &view)
 	                                                                             : 0;
@@ -248,8 +250,8 @@ struct view *views_open(struct fs *fs, fuse_req_t req, uint64_t node, int flags)
 		reply_error(req, -ENOMEM);
 		return nullptr;
 	}
-	struct detour *const detour = detour_of(fs, req, home);
-	const bool is_again = detour != nullptr && detour->view->use == use;
+	struct detour *const detour = detour_of(fs, req, home, use);
+	const bool is_again = detour != nullptr;
 	/* Files of one use share a view, so that the kernel's locks of fcntl(2) hold among them. */
 	const bool fits = is_taken(view) ? view->use == use : is_again || taken_for(find(fs, home), use) == nullptr;
 	if (!fits && (!is_again || (reads && caller->pid == 0))) {

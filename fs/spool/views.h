@@ -6,7 +6,7 @@
  *     a user's write-only files   The backing file is that user's queue. The kernel maps no write-only file.
  *     all files that may read     No backing file. With direct_io the kernel refuses a shared mapping.
  *
- * The first use gets the name's own node, its *home*. The others have the same attributes, and share its flock(2) locks.
+ * The first use gets the name's own node, its *home*. The others share its attributes and its locks of flock(2).
  *
  * A lookup shows who asks, but not how they will open the file. An open that arrives at the wrong view gets ESTALE. The
  * kernel then walks the path once more, and this *detour* leads to the right one. A path through /proc/PID/fd or a bind

@@ -196,8 +196,7 @@ class Restored(ClientTest):
 
     def test_a_batch_that_cannot_be_checked_stays_until_a_repeat_is_accepted(self):
         self.strand_a_batch(is_in_backup=True)
-        self.run_program(["sh", "-c", f"umask 77; {clog()} --server {self.server()} token create t --grant produce > t"],
-                         quiet=False)
+        self.shell(f"umask 77; {clog()} --server {self.server()} token create t --grant produce > t", quiet=False)
         self.clog("--token-file", "t", "spool", "send", self.mount, status=1)
         self.assertIn("--unchecked sends them, and may repeat 2", self.complaint)
         self.clog("spool", "send", self.mount, "--unchecked")
