@@ -13,6 +13,7 @@ import re
 SIMULATOR = ("tests/sim/", "tests/disk/", "tests/mutants/", "tests/cluster/crashes.")
 TOKEN = re.compile(r"(?:->|\.)?\w+|&&|\|\||<<=|>>=|[-+*/%&|^=!<>]=|\S")
 CALL = re.compile(r"((?:->|\.)?\w+)\(")
+CALLEE = re.compile(r"[\w)\]]$")
 FIELD = re.compile(r"(?:->|\.)(\w+) = (\w+)[,;}]")
 HEADS = {"if", "for", "while", "switch"}
 ASSIGNMENTS = {"=", "+=", "-=", "*=", "/=", "%=", "&=", "|=", "^=", "<<=", ">>="}
@@ -33,7 +34,8 @@ def _name(source, own, token):
 def _body(source, function):
     """Where the function's body begins and ends."""
     head = source.ends[function.first - 2] if function.first > 1 else 0
-    return source.flat.index("{", head), (*source.ends[function.last - 1 : function.last], len(source.flat))[0]
+    end = source.ends[function.last - 1] if function.last <= len(source.ends) else len(source.flat)
+    return source.flat.index("{", head), end
 
 
 def _statics(source):
@@ -105,7 +107,7 @@ class _Search:
         return self.join([self.sequence(part, level + 1) for part in _split(items, separators)], ordered)
 
     def group(self, group):
-        is_call = group.bracket == "(" and re.search(r"[\w)\]]$", group.before) and group.before not in (*HEADS, "return")
+        is_call = group.bracket == "(" and CALLEE.search(group.before) and group.before not in (*HEADS, "return")
         if is_call or (group.bracket == "{" and ";" not in group.items):
             position = self.join([self.sequence(part) for part in _split(group.items, {","})], False)
         else:

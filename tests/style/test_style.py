@@ -391,7 +391,8 @@ class Rules(unittest.TestCase):
 
         for statement in ("g(roll(), 1, roll());", "a = roll() + 2 * (b ? roll() : 0);", "a[roll()] ^= b ? 0 : roll();",
                           "a = (struct a){.b = roll(), .c = {roll()}};", "int a[] = {roll(), host->random()};",
-                          "if (roll() < g(dice_next())) a = 1;", "return MIN(roll(), roll());", "(*g)(roll(), roll());"):
+                          "if (roll() < g(dice_next())) a = 1;", "return MIN(roll(), roll());",
+                          "(*g)(roll(), roll());"):
             self.assertEqual([line.split(" ")[0] for line in found(statement)], ["tests/sim/a.c:3:"], statement)
         for statement in ("roll(); roll();", "int a = roll(), b = roll();", "g(roll() ? roll() : roll(), h());",
                           "a = roll() && (roll() || roll());", "roll(roll());", "if (roll()) a[roll()] = 1;",
