@@ -68,7 +68,7 @@ void command_finish(const struct cluster *cluster, struct service_command *comma
 	const struct catalog_row *row = finds ? catalog_named(table, command->name, strlen(command->name))
 	                                      : catalog_row(table, command->log);
 	row = row != NULL && !catalog_hides(row) ? row : NULL;
-	/* Damage may hide a log's removal. Only a member without hope of a repair goes on finding the logs that it knows. */
+	/* Damage may hide a log's removal. So a member finds the logs that it knows only if no repair may come. */
 	if (finds && strcmp(command->name, SERVICE_DEFAULT_LOG_NAME) == 0)
 		command->id = SERVICE_DEFAULT_LOG;
 	else if (cluster_detached(cluster))

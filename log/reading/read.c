@@ -135,8 +135,8 @@ static void enter(struct log *log, struct log_read *read, struct log_segment *se
 	read->scattered = 0;
 }
 
-/* Copies the terms from the read's first entry, as far as that is known, to the end of its segment. Lack of memory is for
- * the run to tell, which then finds no terms. */
+/* Copies the terms from the read's first entry, as far as that is known, to the end of its segment. Lack of memory is
+ * for the run to tell, which then finds no terms. */
 static void expect_from(const struct log *log, struct log_read *read, uint64_t entry)
 {
 	if (expect_load(&read->expected, log, entry, read->segment->end.entry) != 0)

@@ -327,8 +327,8 @@ static void a_hidden_first_entry_is_not_taken_for_missing(void **state)
 
 /* ---- Replaced entries ---- */
 
-/* Node 0 stores a record that never commits. It gets the next leader's entries instead, up to a sealed segment, and then
- * its disk loses the writes to that page. Returns the offset of the record that has replaced the first. */
+/* Node 0 stores a record that never commits. It gets the next leader's entries instead, up to a sealed segment, and
+ * then its disk loses the writes to that page. Returns the offset of the record that has replaced the first. */
 static uint64_t bring_back(uint32_t log)
 {
 	static struct sent sent;

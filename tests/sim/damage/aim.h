@@ -67,7 +67,7 @@ uint32_t aim_record_size_max(struct sim *sim);
 void aim_start(struct sim *sim);
 /* A step of the member is over. */
 void aim_look(struct node *node);
-/* The member's log is about to be cut. */
+/* The member's log is about to be cut, or other files of it are to be replaced. */
 void aim_cuts(struct node *node);
 /* The trouble is over: ends a blackout, or lets the two members rot. */
 void aim_end(struct sim *sim);

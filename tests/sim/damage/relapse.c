@@ -1,7 +1,8 @@
 /* A *relapse*: a disk loses the writes that have replaced cut entries, so that these are back in a sealed segment.
  *
- * The leader is cut off with records that never commit, and its log is cut when it returns. Once that segment is sealed,
- * pages of it get their old bytes, and its index may go too. Then that member is asked to lead, and a new one joins. */
+ * The leader is cut off with records that never commit, and its log is cut when it returns. Once that segment is
+ * sealed, pages of it get their old bytes, and its index may go too. Then that member is asked to lead, and a new one
+ * joins. */
 #include <string.h>
 #include <sys/param.h>
 
