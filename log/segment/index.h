@@ -20,8 +20,7 @@ struct log_index {
 	struct index_record *records;
 	uint32_t *frames; /* positions; entry i of the segment is frames[i] */
 	uint32_t record_count, record_capacity;
-	uint32_t
-		cut_count; /* the rows from record_count up to this one are those of records that were cut from the disk */
+	uint32_t cut_count; /* the rows from record_count up to this one are of records cut from the disk */
 	uint32_t frame_count, frame_capacity;
 	uint32_t stream_size; /* bytes of all its records */
 	uint32_t end;         /* position after the last frame */

@@ -196,7 +196,7 @@ static bool is_doubtful(const struct walk *walk, const struct log_header *header
 	return forgets && header->entry > walk->committed && header->term < recovery->goal.term;
 }
 
-/* Returns -ENODATA if the next frame may be one that was cut, and is back only because the disk has lost later writes. */
+/* Returns -ENODATA if the next frame may be a cut one, which is back because the disk has lost later writes. */
 static int expect_current(struct walk *walk)
 {
 	struct frame_header header;

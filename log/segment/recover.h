@@ -26,8 +26,8 @@ struct recovery {
 	uint64_t goal_position; /* of its end, 0 when not known */
 	bool beyond;            /* go on past the goal, to the last valid frame */
 	struct log_expected expected; /* borrowed: the terms that the log has for the store; zeros if it has none */
-	/* Called for each entry, in order: its term and type; those without a header have LOG_RECORDS, and the lowest term
-	 * that they can have. NULL allowed. Non-zero ends the recovery with that. */
+	/* Called for each entry, in order: its term and type; those without a header have LOG_RECORDS, and the lowest
+	 * term that they can have. NULL allowed. Non-zero ends the recovery with that. */
 	int (*entry_cb)(uint64_t entry, uint64_t term, enum log_type type, void *arg);
 	/* Called for each stretch that is damaged. NULL allowed; likewise. */
 	int (*damage_cb)(const struct log_damage *damage, void *arg);

@@ -334,12 +334,17 @@ static uint64_t bring_back(uint32_t log)
 	static struct sent sent;
 	unsigned char page[MEMORY_PAGE_SIZE];
 	sent = (struct sent){0};
+	/* The record must share a sector with its header, or the log would put its successor into a new segment. */
+	while (guess_place(0, guess_last(0) + 1) % STORE_SECTOR_SIZE > STORE_SECTOR_SIZE / 2)
+		several_fill(&several, 0, 1, 10);
 	several_isolate(&several, 0, true);
-	many_send_text(0, &sent, log, "never committed");
+	/* With a barrier before it and the same size, the record lies exactly where its successor will. */
+	assert_int_equal(propose_entry(harm_cluster(0), LOG_BARRIER, NULL, 0), 0);
+	many_send_text(0, &sent, log, "forgotten");
 	several_pass(&several, 2 * CLUSTER_IDLE_MS);
 	const size_t at = (size_t)guess_place(0, guess_last(0)) / sizeof page * sizeof page;
 	memcpy(page, memory_disk_bytes(guess_disk(0), STORE, &(size_t){0}) + at, sizeof page);
-	assert_non_null(memmem(page, sizeof page, "never committed", strlen("never committed")));
+	assert_non_null(memmem(page, sizeof page, "forgotten", strlen("forgotten")));
 	several_kill(&several, 0);
 	several_isolate(&several, 0, false);
 	const size_t leader = several_lead(&several);
