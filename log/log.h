@@ -455,12 +455,12 @@ struct log_read {
 #define LOG_READ_SIZE_MAX (1u << 20)
 
 /* Finds out where to read; pins the segment. Only what is durable can be read: -ENOENT at or past it, -ESTALE below the
- * first kept; -ENOMEM. On an error there is nothing to end. If a viewed read has to search evicted files (pool_size), a missing
+ * first kept. On an error there is nothing to end. If a viewed read has to search evicted files (pool_size), a missing
  * record may instead be -EBADMSG from log_read_end, and one that has moved meanwhile is -ESTALE. */
 int log_read_begin(struct log *log, struct log_read *read);
 /* Reads and checks. !wait: never blocks, sets status to -EAGAIN where it would have to; run it again with wait on a
- * thread that may block. Any thread. Sets status: 0, -EBADMSG when a checksum fails or a frame's term is not log_term's (no
- * byte is given), -EIO, -ENOMEM. Of a record whose bytes are damaged STAT gives the right answer or -EBADMSG. */
+ * thread that may block. Any thread. Sets status: 0, -EBADMSG when a checksum fails or a frame's term is not log_term's
+ * (no byte is given), -EIO, -ENOMEM. Of a record whose bytes are damaged STAT gives the right answer or -EBADMSG. */
 void log_read_run(struct log_read *read, bool wait);
 /* Goes through the answer of a RANGE: *position is 0 at first. Gives the next record and its bytes; false at the
  * end. */

@@ -78,7 +78,7 @@ struct log_scrub {
 	/* The result of the last job. */
 	enum log_scrub_finding finding;
 	bool failed;         /* the job failed, so the damage in `finding` may not have been repaired */
-	bool recovered;      /* a store proved intact, and the log has reloaded its entries' terms, as after a repair */
+	bool recovered;      /* the log has taken a segment's terms from its store anew, as after a repair */
 	uint64_t bytes;      /* how many bytes the job read */
 	char path[PATH_MAX]; /* the file that `finding` is about */
 };
