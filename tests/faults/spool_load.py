@@ -86,7 +86,7 @@ class Load:
     def arguments(self, machine, name):
         seed = self.harness.options.seed
         if name == GREEDY_FILE:
-            first_size = 0 if (machine, name) in self.loggers else SPOOL_SIZE * 5 // 4
+            first_size = 0 if losers(machine) else SPOOL_SIZE * 5 // 4
             return f"{HERE}/spool_greedy.py", machine.mount, self.folder, seed, first_size
         self.clients += 1
         return (f"{HERE}/spool_client.py", f"{machine.mount}/{LOG}", machine.name, self.folder, self.clients, seed,
@@ -158,9 +158,8 @@ class Load:
         checker, member = self.checker(), self.harness.members()[0]
         with contextlib.suppress(AssertionError):
             until(lambda: not checker.missing(self.bodies(member)), STUCK_S)
-        capped = f"{member.mount}/{CAPPED_LOG}"  # the lines of a removed log no longer count as waiting
-        until(lambda: ask("sh", "-c", f"rmdir {capped} || ! test -e {capped}") is not None, STUCK_S,
-              "the greedy user's log is removed")
+        until(lambda: ask("sh", "-c", f"echo yes > {member.mount}/{CAPPED_LOG}/compact") is not None, STUCK_S,
+              "the greedy user's log is compacted, so that its lines stop waiting")
         for machine in self.machines():
             until(lambda: self.is_empty(machine), STUCK_S, f"the spool of {machine.name} is empty")
         until(lambda: self.harness.agree(LOG), STUCK_S, "all members show the same spooled lines")
