@@ -9,7 +9,7 @@
 /* A use is the uid of write-only files, or one of these. */
 constexpr uint64_t USE_PLAIN = UINT64_MAX;     /* no backing file */
 constexpr uint64_t USE_MIXED = UINT64_MAX - 1; /* 0.8.0 has opened it for several users */
-constexpr uint64_t USE_ANY = UINT64_MAX - 2;   /* only in a search */
+constexpr uint64_t USE_ANY = UINT64_MAX - 2;   /* not chosen yet */
 
 /* The kernel tries again at once, so these limit only the detours of callers that have given up. */
 constexpr uint64_t DETOUR_MS = 60'000;
@@ -114,15 +114,9 @@ static struct view *taken_for(struct view *first, uint64_t use)
 	return first;
 }
 
-/* Gives the view that is taken for a use, or else a further one. */
-static int choose(struct fs *fs, struct view *first, uint64_t use, struct view **chosen)
+static int add(struct fs *fs, const struct view *first, uint64_t use, struct view **chosen)
 {
 	uint64_t node = 0;
-	*chosen = taken_for(first, use);
-	for (struct view *view = first->next; view != nullptr && *chosen == nullptr; view = view->next)
-		*chosen = view->use == use ? view : nullptr;
-	if (*chosen != nullptr)
-		return 0;
 	const int rc = node_make(&fs->keep, node_log(&fs->keep, first->node), NODE_SPOOL_FILE,
 	                         spool_number(fs->spool.spool), &node);
 	*chosen = rc == 0 ? obtain(fs, node, first->node) : nullptr;
@@ -130,6 +124,15 @@ static int choose(struct fs *fs, struct view *first, uint64_t use, struct view *
 		return rc != 0 ? rc : -ENOMEM;
 	(*chosen)->use = use;
 	return 0;
+}
+
+/* Gives the view that is taken for a use, or else a further one. */
+static int choose(struct fs *fs, struct view *first, uint64_t use, struct view **chosen)
+{
+	*chosen = taken_for(first, use);
+	for (struct view *view = first->next; view != nullptr && *chosen == nullptr; view = view->next)
+		*chosen = view->use == use ? view : nullptr;
+	return *chosen != nullptr ? 0 : add(fs, first, use, chosen);
 }
 
 const struct view *views_find_open(const struct fs *fs, uint64_t node)
@@ -203,7 +206,8 @@ static void send_on_detour(struct fs *fs, fuse_req_t req, uint64_t home, uint64_
 
 /* ---- Lookups ---- */
 
-/* Most opens are write-only, so those need no detour unless the file is also open for reading. */
+/* Most opens are write-only, so those need no detour unless the file is also open for reading. Callers with pid 0 cannot
+ * be told apart. So their detour lasts until it expires, and gives each lookup a new view, which suits any open. */
 int views_look_up(struct fs *fs, fuse_req_t req, bool may_open, uint64_t *node)
 {
 	const uid_t uid = fuse_req_ctx(req)->uid;
@@ -213,8 +217,11 @@ int views_look_up(struct fs *fs, fuse_req_t req, bool may_open, uint64_t *node)
 		return 0;
 	const struct detour *const detour = detour_of(fs, req, *node, USE_ANY);
 	struct view *view = detour != nullptr ? detour->view : taken_for(first, uid);
-	const int rc = view == nullptr && is_taken(first) && first->use != USE_PLAIN ? choose(fs, first, uid, &view)
-	                                                                             : 0;
+	int rc = 0;
+	if (detour != nullptr && detour->pid == 0)
+		rc = add(fs, first, USE_ANY, &view);
+	else if (view == nullptr && is_taken(first) && first->use != USE_PLAIN)
+		rc = choose(fs, first, uid, &view);
 	*node = view != nullptr ? view->node : *node;
 	return rc;
 }
@@ -250,7 +257,7 @@ struct view *views_open(struct fs *fs, fuse_req_t req, uint64_t node, int flags)
 		reply_error(req, -ENOMEM);
 		return nullptr;
 	}
-	struct detour *const detour = detour_of(fs, req, home, use);
+	struct detour *const detour = detour_of(fs, req, home, caller->pid != 0 ? use : USE_ANY);
 	const bool is_again = detour != nullptr;
 	/* Files of one use share a view, so that the kernel's locks of fcntl(2) hold among them. */
 	const bool fits = is_taken(view) ? view->use == use : is_again || taken_for(find(fs, home), use) == nullptr;
@@ -281,6 +288,7 @@ struct view *views_load(struct fs *fs, const struct keep_file *kept, bool is_sha
 	struct view *const view = obtain(fs, kept->node, kept->spool.home != 0 ? kept->spool.home : kept->node);
 	if (view == nullptr)
 		return nullptr;
+	fs->spool.spool->number = MAX(fs->spool.spool->number, node_log_number(&fs->keep, view->node));
 	view->open_count++;
 	view->backing = kept->spool.backing;
 	if (kept->spool.is_guest) {

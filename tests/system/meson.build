@@ -335,6 +335,7 @@ settings = {
     'shell_habits': [],
   },
   'unseen': {
+    'spool_users': ['Mappings'],
     'callers': ['Guards'],
     'clog_mount_locks': ['-k', 'are_listed', '-k', 'created_once', '-k', 'a_counter'],
     'key_freshness': ['Opens'],

@@ -11,6 +11,7 @@ import threading
 import search_path  # noqa: F401
 import member
 import users
+from caller_setting import UNSEEN
 from member import MemberTest, read
 from scribe import metric
 from spooled import APPEND, PASSES, Spooling, add, queues
@@ -148,10 +149,11 @@ class Mappings(UsersTest):
     def test_an_inherited_descriptor_cannot_be_opened_for_reading(self):
         roots = self.open_as(ROOT, self.at("a"))
         os.chown(self.at("a"), ALICE, -1)
+        refusal = (errno.ESTALE if UNSEEN else errno.EACCES) if PASSES else 0
         for uid in ROOT, ALICE:
             for flags in os.O_RDWR, os.O_RDONLY:
-                self.assertEqual(outcome(self.open_as, uid, reopened(roots), flags), errno.EACCES if PASSES else 0)
-        self.assertEqual("open it write-only, or by its path" in self.errors(), PASSES)
+                self.assertEqual(outcome(self.open_as, uid, reopened(roots), flags), refusal)
+        self.assertEqual("open it write-only, or by its path" in self.errors(), refusal == errno.EACCES)
         self.assertEqual(mapping_error(self.open_as(ALICE, self.at("a"), os.O_RDWR)), errno.ENODEV)
 
     def test_opens_of_all_kinds_succeed_side_by_side(self):
