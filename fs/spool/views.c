@@ -206,8 +206,9 @@ static void send_on_detour(struct fs *fs, fuse_req_t req, uint64_t home, uint64_
 
 /* ---- Lookups ---- */
 
-/* Most opens are write-only, so those need no detour unless the file is also open for reading. Callers with pid 0 cannot
- * be told apart. So their detour lasts until it expires, and gives each lookup a new view, which suits any open. */
+/* Most opens are write-only, so those need no detour unless the file is also open for reading. Callers with pid 0
+ * cannot be told apart. So their detour lasts until it expires, and gives each lookup a new view, which suits any
+ * open. */
 int views_look_up(struct fs *fs, fuse_req_t req, bool may_open, uint64_t *node)
 {
 	const uid_t uid = fuse_req_ctx(req)->uid;
