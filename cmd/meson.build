@@ -35,7 +35,7 @@ clog_commands_lib = static_library('clog_commands', 'append/append_lines.c', 'ap
   'tool/early.c', 'tool/remote_errors.c',
   'tool/numbers.c', 'tool/output.c', 'tool/ranges.c', 'tool/reader.c', 'tool/record_text.c', 'tool/refuse.c', 'tool/remote.c', 'tool/report.c', 'tool/settings.c', 'tool/suggest.c', 'tool/syntax.c', 'tool/target.c', 'tool/target_file.c', 'tool/nearby.c', 'tool/temporary.c',
   'mount/fstab.c', 'mount/fstab_origin.c', 'mount/mount_metrics.c', 'mount/mount_options.c', 'mount/mount_wait.c',
-  'commands/clog_spool.c', 'commands/local_spools.c', 'mount/batch_search.c',
+  'commands/local_spools.c', 'mount/batch_search.c', 'mount/spool_send.c',
   'search/choice.c', 'search/label.c', 'search/lanes.c', 'search/merge.c', 'search/search.c', 'search/selection.c',
   'search/past.c', 'search/sorter.c',
   'commands/clog_history.c', 'history/cut.c', 'history/history_file.c', 'history/inventory.c', 'history/life.c',

@@ -4,6 +4,7 @@
  * of closed files. A drop lowers the same weight that has exceeded its limit. */
 #include "fs/spool/private.h"
 
+#include <assert.h>
 #include <sys/param.h>
 #include <sys/statvfs.h>
 
@@ -190,6 +191,7 @@ static struct account *account_at(struct sorted_node *node)
 static void end_line(struct account *account)
 {
 	struct queue *const queue = SORTED_ITEM(sorted_first(&account->unfinished), struct queue, in_account);
+	assert(queue != nullptr);
 	queue->look.ends_line = true;
 	shares_update(queue);
 	look_stir(queue);

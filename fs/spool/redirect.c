@@ -64,7 +64,7 @@ static bool is_busy(const struct spool_log *log)
 /* A mark with many equal lines fills several batches that are equal too, and each has one piece. */
 static struct fs_stranded_batch describe_batch(const struct spool_log *log)
 {
-	const struct progress_batch *const batch = batch_of(log);
+	const struct progress_batch *const batch = &log->sender.progress.batch;
 	const struct progress_piece *const pieces = log->sender.pieces.data;
 	const size_t piece_count = log->sender.pieces.size / sizeof *pieces;
 	const uint64_t lines = sending_batch_lines(log);
