@@ -17,6 +17,7 @@
 #define UNANSWERED 1
 
 static struct fs fs;
+static struct service service;
 static const struct auth_policy policy;
 static const struct wait_type *next_type; /* of the next request; NULL: it is answered with success */
 static bool parks;
@@ -99,6 +100,7 @@ static int setup(void **state)
 	(void)state;
 	memset(&fs, 0, sizeof fs);
 	fs.auth = &policy;
+	fs.service = &service;
 	fs.ops = file_table;
 	for (struct slot *slot = slots; slot < slots + REQUESTS; slot++)
 		*slot = (struct slot){.answer = UNANSWERED};

@@ -433,9 +433,9 @@ class Completeness(unittest.TestCase):
         commands = found_in("cmd/tool/commands.def", r'^COMMAND\(\w+, "(\w+)", \w+, REMOTE.*\n((?:(?!COMMAND).*\n)*)')
         forms = {f"{name} {verb}".strip() for name, rest in commands for verb in re.findall(r'FORM\("([a-z]*)', rest)}
         missing = {form for form in forms if not any(call.startswith(form + " ") for call in run)}
-        # mount and report have their own tests, and bench takes seconds. history check needs no right, since it asks
-        # no server: history_saving.py runs it without one.
-        self.assertEqual(missing, {"mount", "report", "bench", "history check"})
+        # mount, report and spool send have their own tests of rights, and bench takes seconds. history check needs no
+        # right, since it asks no server: history_saving.py runs it without one.
+        self.assertEqual(missing, {"mount", "report", "spool send", "bench", "history check"})
 
 
 if __name__ == "__main__":
