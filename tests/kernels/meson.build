@@ -46,6 +46,8 @@ crashes = [
   ['spool_files', ['Costs.test_appends_and_closes_send_no_request', 'Records', 'Names.test_no_rotation_loses_repeats_or_garbles_a_line']],
   ['spool_restarts', ['Restarts.test_writers_go_through_reloads_and_crashes', 'Restarts.test_passthrough_goes_on_while_clogd_is_stopped',
     'OnItsOwnDisk.test_a_disk_that_has_filled_during_a_stop_is_emptied_again']],
+  ['spool_send', ['Restored.test_a_running_daemon_goes_on']],
+  ['spool_users', ['Queues.test_root_the_owner_and_the_next_owner_have_a_queue_each', 'Mappings']],
   ['stream_inode', ['StreamInode.test_so_does_a_crash_under_systemd']],
   ['watched_keys', ['AtAMember.test_after_a_crash_removals_may_have_no_name']],
   ['watched_logs', ['AtAMember.test_after_a_crash_the_stand_in_reports_changes'], 'unit'],
