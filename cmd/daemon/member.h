@@ -20,7 +20,7 @@ int member_open(struct cluster **cluster, const struct options *told, const stru
 int member_check(const struct options *told, struct tls_context *tls, struct sockaddr_storage *listener,
                  struct clog_error *err);
 
-/* cluster_network.listen_ms from a variable for tests, which found hundreds of clusters; 0 unless it is up to a minute. */
+/* cluster_network.listen_ms from a variable for tests, which found hundreds of clusters. 0 if it is over a minute. */
 uint32_t member_listen_ms_of_tests(void);
 
 #endif
