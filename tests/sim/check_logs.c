@@ -286,6 +286,9 @@ bool check_archive_whole(const struct node *node)
 	log_archive_stat(log, &archive);
 	log_stat(log, &stat);
 	log_base(log, &base);
+	/* A start deletes provisional packs, so the damaged records that these have replaced would be lacking again. */
+	if (log_archive_provisional(log) != 0)
+		return false;
 	/* A segment that is about to be deleted still stands in for a lost pack. */
 	if (archive.unreadable > 0 && base.next_offset < stat.first_offset)
 		return false;
