@@ -258,7 +258,9 @@ static void tell_removed(struct cluster *cluster, const struct message *message)
 	const struct message answer = {.type = MESSAGE_REMOVED,
 	                               .term = core_term(cluster->core),
 	                               .configuration = cluster->machine.members.entry};
-	if (cluster_ready(cluster) && core_settled(cluster->core))
+	/* A member's message is dropped too, if it is a late answer to this leader's own request to join. */
+	if (cluster_ready(cluster) && core_settled(cluster->core) &&
+	    !machine_members_has(&cluster->machine.members, message->from))
 		peer_send(cluster, message->from, &answer);
 }
 

@@ -230,6 +230,14 @@ static void votes_of_a_stranger_are_told_that_it_is_none(void **state)
 	}
 }
 
+/* A spare would believe it, since its own configuration is older than the leader's. */
+static void a_member_whose_message_is_dropped_is_not_called_removed(void **state)
+{
+	several_found_warm(&several, 3);
+	expect_dropped(1, 0, &(struct message){.type = (enum message_type)1000, .data = "x", .size = 1});
+	assert_int_equal(several.nodes[1].received[MESSAGE_REMOVED], 0);
+}
+
 /* ---- Requests ---- */
 
 static void batches_that_are_none_are_dropped(void **state)
@@ -368,6 +376,7 @@ int main(void)
 		several_test(what_is_out_of_order_is_dropped),
 		several_test(types_that_there_are_not_are_dropped),
 		several_test(votes_of_a_stranger_are_told_that_it_is_none),
+		several_test(a_member_whose_message_is_dropped_is_not_called_removed),
 		several_test(batches_that_are_none_are_dropped),
 		several_test(a_batch_whose_numbers_run_over_is_refused),
 		several_test(commands_that_are_none_are_refused),
