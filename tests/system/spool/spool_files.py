@@ -34,7 +34,7 @@ class SpoolTest(Spooling, MemberTest):
             action()
             return metric(self.mount, "clog_fuse_requests_total") - before
         count(lambda: None)
-        return count(call) - count(lambda: None)
+        return max(count(call) - count(lambda: None), 0)  # a late release or forget may fall into the second count
 
 
 class Records(SpoolTest):
