@@ -67,7 +67,7 @@ struct fs_stranded {
 	char reason[FS_STRANDED_REASON_SIZE]; /* why lines stay or wait; may be empty */
 };
 
-/* Describes the next stranded or redirected folder, or for all zeros the first. ENOENT: there is none. */
+/* Describes the next stranded or redirected folder, or for all zeros the first. ENOENT after the last one. */
 #define FS_STRANDED_NEXT _IOWR('c', 1, struct fs_stranded)
 /* Takes the next step for a folder, as last described, and describes it again. ENOENT: it is done with, and removed. */
 #define FS_STRANDED_SEND _IOWR('c', 2, struct fs_stranded)

@@ -11,7 +11,7 @@
 
 struct remote;
 
-/* The last of a run of records. All zeros: there is none. */
+/* The last of a run of records. It is all zeros if the run is empty. */
 struct lineage_mark {
 	uint64_t end;      /* the offset after it */
 	uint64_t position; /* in the stream, after it; 0: not known */
