@@ -27,15 +27,6 @@ class SpoolTest(Spooling, MemberTest):
     def new_member(self, name="one", *options):
         return super().new_member(name, "--grpc", self.server(), *options)
 
-    def requests_for(self, call):
-        """How many requests the mount gets during the call."""
-        def count(action):
-            before = metric(self.mount, "clog_fuse_requests_total")
-            action()
-            return metric(self.mount, "clog_fuse_requests_total") - before
-        count(lambda: None)
-        return max(count(call) - count(lambda: None), 0)  # a late release or forget may fall into the second count
-
 
 class Records(SpoolTest):
     def test_a_line_has_its_host_its_file_and_the_time_at_which_it_was_seen(self):
@@ -257,12 +248,12 @@ class Costs(SpoolTest):
     def test_appends_and_closes_send_no_request(self):
         file = self.open("a")
         file.write(b"x\n")
-
-        def work():
-            for _ in range(1000):
-                file.write(b"x\n")
-                os.close(os.dup(file.fileno()))
-        self.assertEqual(self.requests_for(work) // 1000, 0 if PASSES else 1)
+        before = metric(self.mount, "clog_fuse_requests_total")
+        for _ in range(1000):
+            file.write(b"x\n")
+            os.close(os.dup(file.fileno()))
+        requests = metric(self.mount, "clog_fuse_requests_total") - before
+        self.assertIn(requests - (0 if PASSES else 1000), range(50))  # reading the metrics takes a few
         self.assertIn("by passthrough" if PASSES else "needs Linux 6.9", self.status())
         self.await_stream(b"x\n" * 1001)
 
