@@ -232,6 +232,22 @@ class Recovered(StrayTest):
         self.ask([3], "append", feed=b"mine\n")
 
 
+class Disaster(StrayTest):
+    def test_a_restored_member_serves_and_misses_nobody_on_its_join_list(self):
+        third = self.members[2]
+        self.ask([1], "backup", "copy")
+        for member in self.members[:2]:
+            self.assertEqual(member.stop(), 0)
+        self.lose_disk(third, listen_ms=500)
+        self.run_program([clog(), "restore", "copy", third.data, "--name", "n3"], quiet=False)
+        third.options += ("--bootstrap",)
+        before = len(third.told())
+        third.start()
+        self.ask([3], "append", feed=b"mine\n")
+        self.assertEqual(self.health(third), "ok\n")
+        self.assertNotIn("event=peer_unreachable", third.told()[before:])
+
+
 class Restored(StrayTest):
     certificates = True
 
