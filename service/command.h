@@ -192,6 +192,7 @@ struct service_transit {
 	bool repeated;   /* it was sent more than once */
 	bool possible;   /* this member has applied a log entry that may have carried out the command */
 	uint32_t created; /* the id of the log or reader that an applied entry with `token` has created; 0: none */
+	uint32_t leaders; /* how often it was sent to another member than before; 1 after its first try */
 	uint64_t asked;   /* the id of the member to which the last attempt was sent */
 	uint64_t token;  /* CREATE_LOG, CREATE_READER: tells a repetition from another command with the same name */
 	uint64_t entry;  /* the Raft entry that this member must apply before it answers */

@@ -211,6 +211,7 @@ static void send_commands(struct cluster *cluster)
 	bool here = cluster_ready(cluster);
 	if (!here && (cluster->leader == 0 || cluster->leader == cluster->identity.id || !writer_vote_saved(cluster)))
 		return;
+	const uint64_t leader = here ? cluster->identity.id : cluster->leader;
 	for (struct service_command *command = cluster->requests.commands; command; command = command->transit.next) {
 		struct service_transit *transit = &command->transit;
 		const bool again = transit->state == COMMAND_OVERDUE;
@@ -221,7 +222,8 @@ static void send_commands(struct cluster *cluster)
 			continue;
 		request_move(cluster, command, COMMAND_SENT);
 		transit->repeated = again;
-		transit->asked = here ? cluster->identity.id : cluster->leader;
+		transit->leaders += transit->asked != leader;
+		transit->asked = leader;
 		transit->resend_ms = cluster_now(cluster) + transit->resend_wait_ms;
 		transit->resend_wait_ms = (uint64_t)2 * cluster->election_ms;
 		make_message(cluster, command, again, &message, code);

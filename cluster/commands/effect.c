@@ -41,17 +41,27 @@ void effect_follow(struct cluster *cluster, const struct control *control)
 	}
 }
 
+/* Whether the refusal says nothing about another leader's try. A leader that returns repeats its earlier answer. A full
+ * one refuses at once, before this member has applied the earlier entries; but it still renews leases. */
+static bool is_blind(const struct service_command *command)
+{
+	const uint32_t leaders = command->transit.leaders;
+	return !service_command_row(command->kind)->read_only && command->kind != SERVICE_PLACES &&
+	       (leaders > 2 || (leaders == 2 && command->status == -ENOSPC));
+}
+
 void effect_finish(const struct cluster *cluster, struct service_command *command)
 {
 	const struct service_transit *transit = &command->transit;
 	const int status = command->status;
 	/* -EIDRM needs no correction: the log or reader is gone, along with any effect of the first try. */
-	if (!transit->repeated || !is_watched(command) || status == 0 || status == -EIDRM || status == -ECONNABORTED)
+	if (!transit->repeated || status == 0 || status == -EIDRM || status == -ECONNABORTED)
 		return;
+	const bool is_possible = transit->possible || cluster_detached(cluster) || cluster->logs.served.lost;
 	if (transit->created != 0) {
 		command->status = 0;
 		command->id = transit->created;
-	} else if (transit->possible || cluster_detached(cluster) || cluster->logs.served.lost) {
+	} else if (is_blind(command) || (is_watched(command) && is_possible)) {
 		command->status = -ETIMEDOUT;
 	}
 }

@@ -130,6 +130,24 @@ static void a_late_refusal_does_not_count_once_the_next_leader_is_asked(void **s
 	assert_int_equal(told.command.status, 0);
 }
 
+static void a_leader_that_returns_does_not_refuse_what_another_has_done_meanwhile(void **state)
+{
+	several_found(&several, 3);
+	const uint32_t log = many_create(0, "orders");
+	many_fill(0, log, 1, 10);
+	ask((struct service_command){.kind = SERVICE_REMOVE_LOG, .log = log}, true);
+	assert_int_equal(lost.result.status, -ENOTEMPTY);
+	assert_true(MANY(0, TRIM, .log = log, .offset = 1) >= 0);
+	several_elect(&several, 1);
+	several.filter = lose_results;
+	several_pass(&several, 1000);
+	assert_int_equal(lost.result.status, 0);
+	several_elect(&several, 0);
+	several.filter = NULL;
+	several_await(&several, is_answered, NULL, "the answer");
+	assert_int_equal(told.command.status, -ETIMEDOUT);
+}
+
 static bool answer_no_space(struct several *all, size_t from, size_t to, struct message *message)
 {
 	if (message->type == MESSAGE_RESULT && message->result.number == told.command.transit.number)
@@ -158,6 +176,26 @@ static void a_skip_that_has_taken_effect_is_not_refused_either(void **state)
 	several.filter = answer_no_space;
 	several_await(&several, is_answered, NULL, "the answer");
 	assert_int_equal(told.command.status, -ETIMEDOUT);
+}
+
+static void a_trim_that_has_taken_effect_is_not_refused_either(void **state)
+{
+	jobs_found(3, 10);
+	ask((struct service_command){.kind = SERVICE_TRIM, .log = jobs_log, .offset = 5}, true);
+	assert_int_equal(many_log(0, jobs_log).first_offset, 5);
+	several_elect(&several, 1);
+	several.filter = answer_no_space;
+	several_await(&several, is_answered, NULL, "the answer");
+	assert_int_equal(told.command.status, -ETIMEDOUT);
+}
+
+static void the_only_leader_that_was_asked_may_refuse_a_retry_for_a_full_disk(void **state)
+{
+	jobs_found(3, 10);
+	ask((struct service_command){.kind = SERVICE_TRIM, .log = jobs_log, .offset = 5}, false);
+	several.filter = answer_no_space;
+	several_await(&several, is_answered, NULL, "the answer");
+	assert_int_equal(told.command.status, -ENOSPC);
 }
 
 /* Node 1 is elected, and node 0 does not hear of it. */
@@ -227,6 +265,9 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		several_test(a_move_that_has_taken_effect_is_not_refused_for_a_full_disk),
 		several_test(a_skip_that_has_taken_effect_is_not_refused_either),
+		several_test(a_trim_that_has_taken_effect_is_not_refused_either),
+		several_test(the_only_leader_that_was_asked_may_refuse_a_retry_for_a_full_disk),
+		several_test(a_leader_that_returns_does_not_refuse_what_another_has_done_meanwhile),
 		several_test(a_deposed_leader_refuses_nothing_by_its_old_state),
 		several_test(a_deposed_leader_confirms_nothing_by_its_old_state),
 		several_test(a_command_is_not_decided_again_while_its_refusal_waits_for_a_majority),
