@@ -90,7 +90,8 @@ class Limits(member.MemberTest):
         self.assertEqual(self.member.stop(), 0)
 
     def test_a_member_that_may_open_few_files_works_and_warns(self):
-        for number, (limit, warned) in enumerate(((25, True), (100, True), (255, True), (256, False))):
+        # An idle member has 24 descriptors. Jobs of the log run side by side, and each takes up to two more.
+        for number, (limit, warned) in enumerate(((32, True), (100, True), (255, True), (256, False))):
             with self.subTest(limit=limit):
                 few = self.new_member(f"few{number}", "--http", "%s:%d" % SERVED)
                 few.wrapper = ("prlimit", f"--nofile={limit}")
