@@ -19,7 +19,7 @@ from grpc_readers import code, named
 from grpc_work import Worker, library, which
 from http_client import Door
 from jobs_network import CLEAN_REASON, HOUR_NS, ODD_REASON, READER, JobsTest
-from member import main
+from member import main, read
 from stubs import clog_pb2, clog_pb2_grpc, log_pb2
 from wait import until
 
@@ -204,7 +204,7 @@ class Follower(ClientTest, ClusterTest):
         return super().add_member(number, "--grpc", f"{self.net}.{number}:8400", "--http", f"{self.net}.{number}:7480")
 
     def test_the_first_use_needs_every_member(self):
-        _, own, other = sorted(self.members, key=lambda one, leader=self.leading(): one is not leader)
+        leader, own, other = sorted(self.members, key=lambda one, leader=self.leading(): one is not leader)
         self.target, door = ("--server", f"{self.net}.{own.name[1:]}:8400"), Door(f"{self.net}.{own.name[1:]}:7480")
 
         def hand_back(word):
@@ -214,7 +214,8 @@ class Follower(ClientTest, ClusterTest):
         self.clog("reader", "create", "r")
         self.clog("reader", "delivery", "r", "retry=1h", "in_flight=2")
         other.kill()
-        until(lambda: b"unreachable" in self.clog("member", "list"), what="the leader misses it")
+        until(lambda: all(read(one.path("cluster", other.name, "state")) == b"unreachable\n" for one in (leader, own)),
+              what="both miss it")
         self.assertEqual(hand_back("retry").status, 204)
         self.assertEqual([row["why"] for row in door.get(READER + "/waiting").json["waiting"]], ["retry"])
         self.clog("reader", "wake", "r", "all", status=1)
