@@ -346,6 +346,8 @@ static void merge(struct cluster *cluster)
 static void prepare_install(struct cluster *cluster, const struct log_tail *base)
 {
 	const struct spans none = {0};
+	/* The leader's trims also cover the records that were applied since it told them. */
+	served_trim(cluster, &cluster->storage.refill.floors);
 	if (!catalog_active(&cluster->storage.refill.floors))
 		refill_ask(cluster, &none);
 	else if (log_archive_provisional(cluster->log) != 0 || cluster->storage.refill.number != 0 ||

@@ -318,6 +318,38 @@ static void but_an_unreadable_pack_does_not_prove_that_trim(void **state)
 	assert_true(row != NULL && row->log.first_offset == 0);
 }
 
+/* Node 2 gets entries, but learns of no commit, and gets only one answer about the archive. */
+static bool withhold_commits(struct several *all, size_t from, size_t to, struct message *message)
+{
+	if (to == 2 && message->type == MESSAGE_APPEND)
+		message->append.commit = 0;
+	return to == 2 && (message->type == MESSAGE_RESULT ||
+	                   (message->type == MESSAGE_REFILL_RESULT && is_fetching(all, NULL)));
+}
+
+static void the_leaders_trim_covers_what_a_member_applies_while_its_snapshot_waits(void **state)
+{
+	struct log_tail tail;
+	several.options.voters = 5; /* among three, a follower sees a commit by itself */
+	found(5);
+	several_agree(&several);
+	several.filter = withhold_commits;
+	many_fill(0, quiet, 5, 20);
+	several_pass(&several, 200);
+	several_isolate(&several, 2, true);
+	assert_int_equal(MANY(0, TRIM, .log = quiet, .offset = 5), 0);
+	churn(20);
+	several_isolate(&several, 2, false);
+	several_await(&several, is_fetching, NULL, "the leader's answer about its archive");
+	assert_int_equal(many_log(2, quiet).next_offset, 0);
+	struct cluster *const cluster = several_cluster(&several, 2);
+	log_tail(cluster->log, &tail);
+	cluster->commit = tail.entry; /* as a command's result tells it */
+	several_pass(&several, RECLAIM_AGAIN_MS);
+	assert_int_equal(many_log(2, quiet).next_offset, 5);
+	assert_int_equal(many_log(2, quiet).first_offset, 5);
+}
+
 static uint64_t base_of(size_t at)
 {
 	struct log_tail base;
@@ -475,6 +507,7 @@ int main(void)
 		several_test(a_disk_that_always_has_a_segment_to_seal_still_archives),
 		several_test(a_restarted_leader_does_not_offer_records_that_its_last_trim_has_deleted),
 		several_test(but_an_unreadable_pack_does_not_prove_that_trim),
+		several_test(the_leaders_trim_covers_what_a_member_applies_while_its_snapshot_waits),
 		several_test(segments_that_go_after_a_restart_for_the_leaders_trims_are_no_damage),
 		several_test(a_full_disk_frees_a_segment_with_few_records_although_none_is_dead),
 		several_test(a_follower_without_room_for_the_live_records_is_full_until_its_disk_grows),
