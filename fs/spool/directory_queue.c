@@ -253,7 +253,7 @@ int directory_write_mark(const struct directory *dir, const struct directory_que
                          const struct directory_mark *mark)
 {
 	char path[DIRECTORY_PATH_SIZE];
-	const int fd = open_file(dir, marks_of(queue, path), O_WRONLY | O_CREAT);
+	const int fd = open_file(dir, marks_of(queue, path), O_WRONLY | (index == 0 ? O_CREAT : 0));
 	if (fd < 0)
 		return fd;
 	return closing(fd, pwrite(fd, mark, sizeof *mark, (off_t)(index * sizeof *mark)) == sizeof *mark ? 0 : -EIO);

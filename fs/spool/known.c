@@ -259,17 +259,27 @@ static bool has_open_name(const struct spool_log *log)
 	return false;
 }
 
+static bool has_queue_on_disk(const struct spool_log *log)
+{
+	const struct queue *queue = TAILQ_FIRST(&log->queues);
+	while (queue != nullptr && queues_is_discarded(queue))
+		queue = TAILQ_NEXT(queue, in_log);
+	return queue != nullptr;
+}
+
 void known_tidy(struct spool_log *log)
 {
-	if (!(log->about.is_gone || log->about.is_redirected) || !TAILQ_EMPTY(&log->queues) ||
-	    log->sender.round != NULL || log->sender.save != NULL || log->sender.append != NULL ||
-	    log->sender.is_dropping || log->untold.lines > 0 || has_open_name(log))
+	if (!(log->about.is_gone || log->about.is_redirected) || has_queue_on_disk(log) || log->sender.round != NULL ||
+	    log->sender.save != NULL || log->sender.append != NULL || log->sender.is_dropping ||
+	    log->untold.lines > 0 || has_open_name(log))
 		return;
-	struct change *const change = create_change(log);
-	if (change == NULL)
-		return;
-	change->kind = CHANGE_REMOVE_FOLDER;
-	lane_add(&log->spool->calls, &change->job);
+	if (TAILQ_EMPTY(&log->queues)) {
+		struct change *const change = create_change(log);
+		if (change == NULL)
+			return;
+		change->kind = CHANGE_REMOVE_FOLDER;
+		lane_add(&log->spool->calls, &change->job);
+	}
 	known_destroy(log);
 }
 

@@ -327,7 +327,8 @@ struct spool_log *known_add(struct spool *spool, const char *folder, const struc
 void known_destroy(struct spool_log *log);
 /* Brings a log's description up to date. Returns whether the service can take appends for it now. */
 bool known_review(struct spool_log *log, const struct service_state *state);
-/* Removes a log that is gone or redirected, once nothing is left of it. */
+/* Removes a log that is gone or redirected, once nothing is left of it. A folder with discarded queues stays until
+ * the next start. */
 void known_tidy(struct spool_log *log);
 /* Gives the description of the log with that id, and its struct or NULL. -ESTALE: there is no such log. */
 int known_find(struct spool *spool, uint32_t id, struct about *about, struct spool_log **log);
@@ -391,6 +392,9 @@ void queues_drop(struct queue *queue);
 /* The bytes that are neither sent nor dropped, and whether a batch has or could take some of them. */
 uint64_t queues_unsent(const struct queue *queue);
 bool queues_has_lines(const struct queue *queue);
+/* Whether it is closed, and an operator has removed it. They may be removing its whole folder, which fails if a file
+ * appears or vanishes meanwhile. So such a queue causes no change there: it waits for a save with another cause. */
+bool queues_is_discarded(const struct queue *queue);
 /* The time of its oldest line that is in no batch. */
 uint64_t queues_next_ns(const struct queue *queue);
 /* Registers the descriptor for passthrough, and returns its id or a negative errno; and ends that. */

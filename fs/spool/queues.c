@@ -164,6 +164,11 @@ bool queues_has_lines(const struct queue *queue)
 	       (queue->standing.row.batch_size > 0 || round_has_work(&queue->extent, &queue->standing));
 }
 
+bool queues_is_discarded(const struct queue *queue)
+{
+	return queue->state == QUEUE_RETIRED && queue->is_missing && queue->failure == 0;
+}
+
 uint64_t queues_next_ns(const struct queue *queue)
 {
 	return queue->standing.next_ns != 0 ? queue->standing.next_ns : queue->fresh_ns;

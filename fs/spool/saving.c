@@ -24,7 +24,7 @@ struct saving {
 uint64_t saving_retire_ms(const struct queue *queue)
 {
 	if (queue->state == QUEUE_RETIRED)
-		return 0;
+		return queues_is_discarded(queue) ? TIMER_NEVER : 0;
 	if (queue->state != QUEUE_SEALED || queues_has_lines(queue))
 		return TIMER_NEVER;
 	return queue->is_adopted || queue->has_dropped ? 0 : roundup(queue->closed_ms + RETIRE_MS, RETIRE_STEP_MS);
@@ -104,7 +104,8 @@ static int add_queue(struct persist *save, struct queue *queue)
 	struct spool_log *const log = queue->log;
 	const uint64_t retire_ms = saving_retire_ms(queue);
 	struct progress_row *const row = &queue->standing.row;
-	const bool retires = is_due(log->spool, retire_ms) && queue->round == nullptr; /* else a later save does */
+	const bool is_over = is_due(log->spool, retire_ms) || queues_is_discarded(queue);
+	const bool retires = is_over && queue->round == nullptr; /* else a later save does */
 	if (retires)
 		queue->state = QUEUE_RETIRED;
 	else if (queue->round == nullptr)

@@ -120,6 +120,30 @@ class Removed(Spooling, MemberTest):
         send(self.mount, 0)
         self.await_stream(b"one\n", "app")
 
+    def test_a_folder_that_is_being_removed_is_left_alone(self):
+        """`rm -r` fails if a file appears or vanishes meanwhile. These are its steps, with time to notice each."""
+        file = self.open("a", log="app")
+        os.rmdir(self.mount + "/app")
+        file.write(b"one\n")
+        self.await_gauge("clog_spool_held_bytes", 4)
+        folder = os.path.dirname(queues(self.member.spool)[0])
+        until(lambda: os.readlink(folder + "/log").endswith(" 4"), what="the log is saved as gone")
+        self.shell(f"rm {folder}/*.times {folder}/state.*")
+        file.write(b"two\n")
+        self.await_gauge("clog_spool_held_bytes", 8)
+        self.assertEqual(glob.glob(folder + "/*.times"), [])
+        file.close()
+        self.member.hand_over()
+        self.await_gauge("clog_spool_held_bytes", 8)
+        self.shell(f"rm {folder}/*-*")
+        rest = sorted(os.listdir(folder))
+        self.await_gauge("clog_spool_held_bytes", 0)
+        self.assertEqual(self.send(), "")
+        self.assertEqual(self.member.stop(), 0)
+        self.assertEqual(sorted(os.listdir(folder)), rest)
+        self.member.restart()
+        until(lambda: not os.path.exists(folder), what="the next start removes the rest")
+
     def test_mistakes_are_named(self):
         self.assertEqual(self.send(), "")
         for words, status, sentence in ((["send", self.member.spool], 1, "give the mount point"), ([], 2, "send"),
