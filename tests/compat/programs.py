@@ -156,9 +156,10 @@ class Reopening:
         until(lambda: self.has_taken(0) and self.has_reopened(), 60, lambda: f"a new file is opened by {self}")
 
     def has_reopened(self):
+        """Not by the link's text, which ends in "(deleted)" once another user has opened the file, as a worker does."""
         for link in glob.glob(f"/proc/{self.child.pid}/fd/*"):
-            with contextlib.suppress(FileNotFoundError):
-                if os.readlink(link) == self.path:
+            with contextlib.suppress(OSError):  # it is closed, its mount has ended, or there is no new file yet
+                if os.path.samefile(link, self.path):
                     return True
         return False
 

@@ -101,6 +101,7 @@ class Queues(UsersTest):
             for file in master, self.open_as(ALICE, path), self.open_as(ALICE, path):
                 self.assert_passes(file)
                 file.write(b"x\n")
+                self.assertTrue(os.path.samefile(reopened(file), path))
         self.await_lines(*[b"x"] * 6)
 
     def test_a_file_that_is_opened_again_through_proc_goes_to_the_openers_queue(self):
