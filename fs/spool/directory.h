@@ -111,9 +111,8 @@ void directory_uncache(const struct directory *dir, const struct directory_queue
 [[nodiscard]] int directory_remove(const struct directory *dir, const struct directory_queue *queue);
 
 [[nodiscard]] uint64_t directory_count_marks(const struct directory *dir, const struct directory_queue *queue);
-/* Only the first mark creates the file, so that it does not return while an operator removes the folder. */
 [[nodiscard]] int directory_write_mark(const struct directory *dir, const struct directory_queue *queue, uint64_t index,
-                                       const struct directory_mark *mark);
+                                       const struct directory_mark *mark, bool creates);
 [[nodiscard]] int directory_read_mark(const struct directory *dir, const struct directory_queue *queue, uint64_t index,
                                       struct directory_mark *mark);
 

@@ -250,10 +250,10 @@ uint64_t directory_count_marks(const struct directory *dir, const struct directo
 }
 
 int directory_write_mark(const struct directory *dir, const struct directory_queue *queue, uint64_t index,
-                         const struct directory_mark *mark)
+                         const struct directory_mark *mark, bool creates)
 {
 	char path[DIRECTORY_PATH_SIZE];
-	const int fd = open_file(dir, marks_of(queue, path), O_WRONLY | (index == 0 ? O_CREAT : 0));
+	const int fd = open_file(dir, marks_of(queue, path), O_WRONLY | (creates ? O_CREAT : 0));
 	if (fd < 0)
 		return fd;
 	return closing(fd, pwrite(fd, mark, sizeof *mark, (off_t)(index * sizeof *mark)) == sizeof *mark ? 0 : -EIO);

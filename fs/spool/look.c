@@ -32,6 +32,7 @@ struct sighting {
 	bool ends_line;
 	bool asks_lease;
 	bool is_unseen;
+	bool creates_marks; /* not again in a stranded folder, which an operator may be removing */
 	bool rests; /* if it has not changed. Its watch comes first, so that no write falls between the two */
 	struct round_queue copy; /* the look changes its extent */
 	uint64_t size;           /* as found */
@@ -84,7 +85,8 @@ static void mark(const struct directory *dir, struct sighting *sighting, uint64_
 	const struct directory_mark mark = {sighting->size, MAX(sighting->is_unseen ? sighting->mtime_ns : now_ns, 1)};
 	extent->size = mark.end;
 	extent->time_ns = mark.time_ns;
-	extent->mark_count += directory_write_mark(dir, sighting->copy.file, extent->mark_count, &mark) == 0;
+	if (directory_write_mark(dir, sighting->copy.file, extent->mark_count, &mark, sighting->creates_marks) == 0)
+		extent->mark_count++;
 	if (sighting->is_unseen)
 		sighting->copy.standing.next_ns = round_next_ns(dir, &sighting->copy);
 }
@@ -266,6 +268,7 @@ static void add_queue(struct look *look, struct queue *queue)
 		.ends_line = queue->look.ends_line,
 		.asks_lease = queue->is_adopted,
 		.is_unseen = queue->is_unseen,
+		.creates_marks = !queue->log->about.is_gone || queue->extent.mark_count == 0,
 		.rests = may_grow(queue) && uv_now(look->spool->loop) >= queue->look.rest_ms,
 		.copy = {.file = &queue->file, .extent = queue->extent, .standing = queue->standing}};
 }

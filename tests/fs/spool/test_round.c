@@ -81,7 +81,7 @@ static void put(unsigned queue, const char *bytes, size_t size, uint64_t time_ns
 	extent->size = extent->allocated = (uint64_t)end;
 	extent->time_ns = time_ns;
 	const struct directory_mark mark = {extent->size, time_ns};
-	assert_int_equal(directory_write_mark(&dir, &files[queue], extent->mark_count++, &mark), 0);
+	assert_int_equal(directory_write_mark(&dir, &files[queue], extent->mark_count++, &mark, true), 0);
 }
 
 static void put_text(unsigned queue, const char *text, uint64_t time_ns)
