@@ -20,7 +20,7 @@ import counter_client
 import harness
 import nemesis
 from counter_check import DONE
-from machine import GRPC_PORT, Elsewhere, ask, run, until
+from machine import GRPC_PORT, Elsewhere, run, set_up, until
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 LOG, CLIENTS = "counter", 8
@@ -177,8 +177,7 @@ class Harness(harness.Harness):
         self.start_members()
         first = self.machines[0]
         log = f"{first.mount}/{LOG}"
-        until(lambda: ask("sh", "-ec", f"mkdir -p {log}; echo 1 > {log}/compact; echo age=30d > {log}/retention")
-              is not None, STUCK_S, "there is a compacted log")
+        set_up("there is a compacted log", f"mkdir -p {log}; echo 1 > {log}/compact; echo age=30d > {log}/retention")
         run("tee", f"{log}/keys/n", feed=counter_check.FIRST)
         until(lambda: self.agree(LOG), STUCK_S, "all members know it")
         for number, kind, machine in zip(range(1, CLIENTS + 1), itertools.cycle(counter_client.KINDS),

@@ -8,7 +8,7 @@ import sys
 
 import delivery_check
 from delivery_check import READERS
-from machine import GRPC_PORT, HTTP_PORT, ask, run, until
+from machine import GRPC_PORT, HTTP_PORT, run, set_up, until
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 STUCK_S = 120
@@ -30,9 +30,7 @@ class Load:
         for reader in READERS:
             script += [f"mkdir -p jobs/readers/{reader}", f"echo 1 > jobs/readers/{reader}/keep"]
         script += [f"echo {text} > jobs/readers/{reader}/delivery" for reader, text in DELIVERIES.items()]
-        for step in script:  # one by one: on a busy machine they take longer together than ask() waits
-            line = f"cd {harness.machines[0].mount}; {step}"
-            until(lambda line=line: ask("sh", "-ec", line) is not None, STUCK_S, step)
+        set_up("there are queues", "; ".join([f"cd {harness.machines[0].mount}", *script]))
         mounts = [machine.mount for machine in (*harness.machines, harness.elsewhere)]
         for kind in ("producer", "producer", "take", "take", "http_take", *READERS):
             port = {"grpc": GRPC_PORT, "http": HTTP_PORT}.get(kind[:4])

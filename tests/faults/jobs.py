@@ -18,7 +18,7 @@ import jobs_check
 import nemesis
 import operators
 from jobs_client import LOG, READER, note
-from machine import GRPC_PORT, HTTP_PORT, Elsewhere, ask, until
+from machine import GRPC_PORT, HTTP_PORT, Elsewhere, set_up, until
 from wait import stretched
 
 HERE = os.path.dirname(os.path.abspath(__file__))
@@ -70,9 +70,8 @@ class Harness(harness.Harness):
 
     def begin(self):
         self.start_members()
-        for step in f"mkdir -p {READER}", f"echo {DELIVERY} > {READER}/delivery":
-            line = f"cd {self.machines[0].mount}; {step}"
-            until(lambda line=line: ask("sh", "-ec", line) is not None, STUCK_S, step)
+        set_up("there is a queue",
+               f"cd {self.machines[0].mount}; mkdir -p {READER}; echo {DELIVERY} > {READER}/delivery")
         self.elsewhere = Elsewhere(self.folder, self.programs, self.addresses(GRPC_PORT))
         for machine in *self.machines, self.elsewhere:
             self.add_clients(machine)

@@ -8,7 +8,7 @@ import time
 
 import keys_check
 from keys_client import LOG, STUCK_S
-from machine import GRPC_PORT, HTTP_PORT, ask, run, until
+from machine import GRPC_PORT, HTTP_PORT, run, set_up, until
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 KINDS = ("mount", "mount", "elsewhere", "http", "grpc")
@@ -41,8 +41,7 @@ class Load:
 
     def begin(self):
         log = f"{self.harness.machines[0].mount}/{LOG}"
-        until(lambda: ask("sh", "-ec", f"mkdir -p {log}; echo 1 > {log}/compact") is not None, STUCK_S,
-              "there is a compacted log")
+        set_up("there is a compacted log", f"mkdir -p {log}; echo 1 > {log}/compact")
         until(lambda: self.harness.agree(LOG), STUCK_S, "all members know it")
         self.follow_members()
         run("touch", *(f"{self.folder}/{name}" for name in ("begun", "cuts", "surprises")))

@@ -20,7 +20,7 @@ import harness
 import locked_check
 import nemesis
 from counter import hand_over, isolate
-from machine import GRPC_PORT, Machine, ask, run, until
+from machine import GRPC_PORT, Machine, run, set_up, until
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 STUCK_S = 120
@@ -73,8 +73,8 @@ class Harness(harness.Harness):
 
     def begin(self) -> None:
         self.start_members()
-        until(lambda: ask("sh", "-ec", f"cd {self.machines[0].mount}; mkdir -p cfg; echo 1 > cfg/compact") is not None
-              and self.agree("cfg"), STUCK_S, "all members know the log")
+        set_up("there is a compacted log", f"cd {self.machines[0].mount}; mkdir -p cfg; echo 1 > cfg/compact")
+        until(lambda: self.agree("cfg"), STUCK_S, "all members know the log")
         addresses = ",".join(f"{machine.address}:{GRPC_PORT}" for machine in self.machines)
         for machine in self.machines:
             for kind, target in ("all", [addresses, "--tls", f"{self.folder}/app"]), ("local", ["local"]):

@@ -14,13 +14,13 @@ import sys
 import time
 
 sys.path.insert(1, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "system/lib"))
-from wait import until  # noqa: E402 pylint: disable=wrong-import-position
+from wait import stretched, until  # noqa: E402 pylint: disable=wrong-import-position
 
 PORT, GRPC_PORT, HTTP_PORT, CLONE_PORT, KAFKA_PORT = 7400, 8400, 8080, 6400, 9092
 FAKETIME = "/usr/$LIB/faketime/libfaketimeMT.so.1"
 SHUTDOWN = 0x8004587D  # ioctl of ext4: from here on nothing more gets to the disk
 NO_LOG_FLUSH = struct.pack("I", 2)
-ASK_S = 5
+ASK_S, SET_UP_S = 5, 120
 SPOOL_SIZE = 16 << 20  # so that a greedy user can fill it, but no other logger in any outage
 
 
@@ -38,15 +38,21 @@ def unmount(place):
           f"{place} is unmounted")
 
 
-def ask(*command):
+def ask(*command, seconds=ASK_S):
     """What a program says that may hang on a mount; None when it fails, or has no answer in time."""
     child = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL)
     try:
-        said = child.communicate(timeout=ASK_S)[0]
+        said = child.communicate(timeout=seconds)[0]
         return said.decode().strip() if child.returncode == 0 else None
     except subprocess.TimeoutExpired:
         child.kill()  # it ends when the mount answers
         return None
+
+
+def set_up(what, script, *arguments):
+    """Runs a script on a mount until it succeeds, before any fault. A try gets all the time there is: on a busy
+    machine its steps take longer together than ASK_S, and the next try would begin with the first again."""
+    until(lambda: ask("bash", "-ec", script, *arguments, seconds=stretched(SET_UP_S)) is not None, SET_UP_S, what)
 
 
 class Elsewhere:

@@ -18,7 +18,7 @@ import stores
 from buffered_check import rows
 from buffered_load import STUCK_S, events, reconnect
 from harness import DISK_SIZE
-from machine import SPOOL_SIZE, Outpost, ask, run, until
+from machine import SPOOL_SIZE, Outpost, ask, run, set_up, until
 from spool_check import GREEDY_FILE, GREEDY_UID, LOG
 from spool_greedy import CAPPED_LOG
 
@@ -63,8 +63,7 @@ class Load:
         log = f"{harness.machines[0].mount}/{LOG}"
         until(lambda: ask("mkdir", "-p", log) is not None and harness.agree(LOG), STUCK_S, "there is a log for spools")
         capped = f"{harness.machines[0].mount}/{CAPPED_LOG}"
-        until(lambda: ask("sh", "-c", f"mkdir -p {capped} && echo cap=1MiB > {capped}/retention") is not None, STUCK_S,
-              "there is a log for the greedy user")
+        set_up("there is a log for the greedy user", f"mkdir -p {capped}; echo cap=1MiB > {capped}/retention")
         outpost = Outpost(OUTPOST, harness.folder, harness.programs, DISK_SIZE, kafka=False)
         harness.outposts.append(outpost)
         outpost.add_spool()

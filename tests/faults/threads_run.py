@@ -14,7 +14,7 @@ import sys
 import tempfile
 
 import threads_plan
-from machine import ask, until
+from machine import ask, set_up, until
 
 PROGRAMS = pathlib.Path(__file__).resolve().parent / "threads"
 LANGUAGES = ("go", "node", "python")
@@ -35,8 +35,7 @@ def prepare(mount):
     """Creates the logs that the programs use."""
     assert not threads_plan.missing_kinds(), f"add {threads_plan.missing_kinds()} to KINDS in threads_plan.py"
     workplace()
-    until(lambda: ask("bash", "-ec", threads_plan.SETUP, f"{mount}/{LOG}", threads_plan.VALUE) is not None, 120,
-          "the programs with threads have their logs")
+    set_up("the programs with threads have their logs", threads_plan.SETUP, f"{mount}/{LOG}", threads_plan.VALUE)
 
 
 def stacks(pid):
