@@ -5,8 +5,9 @@
 In each round all three members lose power, and only two start again. They must accept an append without the third,
 and nobody may go on probation. Then the third returns, and all must have every acknowledged record.
 
-Later rounds append large records, so that trimmed stores are reused without zeroing. A shutdown of ext4 seldom tears a
-write. So in most rounds strace holds each member before a sync, and only some sectors of that write reach the disk.
+Later rounds first append and trim large records, so that stores are reused without zeroing. A shutdown of ext4 seldom
+tears a write. So in most rounds strace holds each member before a sync, and only some sectors of that write reach the
+disk.
 """
 
 import argparse
@@ -14,7 +15,6 @@ import collections
 import contextlib
 import glob
 import itertools
-import json
 import os
 import random
 import re
@@ -34,12 +34,12 @@ from store_bytes import PAGE, SECTOR
 from member import await_events  # machine has put it on the search path
 from wait import stretched
 
-SEGMENT_MIB, RETENTION = 4, 6 << 20
+SEGMENT_MIB = 4
+ROLLING_SIZE = 500_000  # of a record; stores are reused only while writes are large
 # The ranges of record sizes, one for each writer.
 TINY = [(64, 200), (64, 200), (400, 700)]  # small enough for the near mark
 SMALL = [(64, 200), (600, 3000), (600, 3000), (2000, 20_000)]
-LARGE = [(64, 200), (200_000, 400_000), (200_000, 400_000), (300_000, 600_000)]
-MEDIUM = [(64, 200), (5000, 30_000), (5000, 30_000), (30_000, 140_000)]  # after LARGE, so as to stay in a reused store
+LARGE = [(64, 200), (5000, 30_000), (5000, 30_000), (30_000, 140_000)]  # these begin in a reused store
 # Rounds, as (the writers, whether the last writes are torn). The first quarter of a run takes them from EARLY, while
 # stores are still zeroed. The lengths are no multiples of three, so each kind of round meets different absent members.
 EARLY = [(SMALL, True), (TINY, True), (SMALL, False), (SMALL, True)]
@@ -93,14 +93,13 @@ class Load:
             thread.join()
 
 
-def hold_sync(machine, load):
-    """Keeps the member's next sync from beginning, and gives the tracer. Returns once that has happened, or each writer
-    has made a few more tries: a member writes nothing while the others are held."""
+def hold(machine, calls, *options):
+    """Keeps these system calls from beginning, except on the loop. Gives the tracer, and a function for its output."""
     trace, pid = f"{machine.folder}/trace", machine.process.pid
     threads = [os.path.basename(path) for path in glob.glob(f"/proc/{pid}/task/*") if not path.endswith(f"/{pid}")]
     with open(trace, "w+", encoding="utf-8") as file:
-        tracer = subprocess.Popen(["strace", "-y", "-e", "trace=fdatasync", "-e", "inject=fdatasync:delay_enter=3600s",
-                                   "-p", ",".join(threads)], stdin=subprocess.DEVNULL, stderr=file)
+        tracer = subprocess.Popen(["strace", "-y", "-e", f"trace={calls}", "-e", f"inject={calls}:delay_enter=3600s",
+                                   *options, "-p", ",".join(threads)], stdin=subprocess.DEVNULL, stderr=file)
 
     def traced():
         if tracer.poll() is not None:
@@ -108,6 +107,19 @@ def hold_sync(machine, load):
         with open(trace, encoding="utf-8") as file:
             return file.read()
     until(lambda: traced().count("attached") >= len(threads), WAIT_S, "strace is attached")
+    return tracer, traced
+
+
+def release(tracers):
+    for tracer in tracers:
+        tracer.kill()
+        tracer.wait()
+
+
+def hold_sync(machine, load):
+    """Keeps the member's next sync from beginning, and gives the tracer. Returns once that has happened, or each writer
+    has made a few more tries: a member writes nothing while the others are held."""
+    tracer, traced = hold(machine, "fdatasync")
     tries = list(load.tries)
     until(lambda: re.search(r"\d\.store>", traced()) or all(now > then + 2 for now, then in zip(load.tries, tries)),
           WAIT_S, f"{machine.name} is held before a sync")
@@ -156,9 +168,7 @@ class Harness(harness.Harness):
         tracers = [hold_sync(machine, load) for machine in sorted(self.machines, key=lambda one: one is leader)]
         for machine in self.machines:
             machine.process.kill()
-        for tracer in tracers:
-            tracer.kill()
-            tracer.wait()
+        release(tracers)
         for machine in self.machines:
             machine.kill()
             path, written = losses.stores(machine)[-1], last_store(machine)
@@ -167,20 +177,40 @@ class Harness(harness.Harness):
             if os.path.exists(path):
                 tear(path, written, self.dice)
 
-    def black_out(self, writers, tears, present):
+    def roll(self):
+        """Appends large records until each member has begun another store. They take turns, so that none lags."""
+        before, turns = {losses.stores(machine)[-1] for machine in self.machines}, itertools.cycle(self.machines)
+        until(lambda: self.client.append(next(turns), ROLLING_SIZE) and
+              before.isdisjoint(losses.stores(machine)[-1] for machine in self.machines), WAIT_S, "new stores begin")
+
+    def reuse_stores(self):
+        """A store is reused only if it is trimmed before a blank one is prepared, which follows the seal of the last
+        full one. So that seal is held until the trim. A load alone hits this moment only on a fast machine."""
+        self.roll()
+        tracers = [hold(machine, "all", "-P", losses.stores(machine)[-1].removesuffix("store") + "index.new")[0]
+                   for machine in self.machines]
+        self.roll()
+        until(lambda: self.client.trim(self.machines[0], self.history.floor().next), WAIT_S, "the log is trimmed")
+        for machine in self.machines:
+            until(lambda: (answer := self.client.read(machine)) and answer.confirmed, WAIT_S,
+                  f"{machine.name} has applied the trim")
+        release(tracers)
+        self.roll()
+        return all(map(has_room_in_reused_store, self.machines))
+
+    def black_out(self, writers, tears):
+        if writers is LARGE:
+            until(self.reuse_stores, WAIT_S, "the members reuse stores")
         with Load(self, writers) as load:
             until(lambda: len(load.acknowledged) >= APPENDS and len(set(load.acknowledged)) == len(writers), WAIT_S,
                   "all writers append")
-            if writers is LARGE:
-                until(lambda: all(map(has_room_in_reused_store, present)), WAIT_S, "the majority reuses stores")
-                load.writers = MEDIUM
             if tears:
                 self.cut_power_within_writes(load)
             else:
                 self.cut_power()
 
     def check(self, members):
-        """These members accept appends, and have all acknowledged records that the retention keeps."""
+        """These members accept appends, and have all acknowledged records that were not trimmed."""
         for machine in members:
             until(lambda: self.client.append(machine, 100) or self.expect_no_probation(), WAIT_S,
                   f"{machine.name} accepts an append, with {len(members)} members running")
@@ -188,12 +218,8 @@ class Harness(harness.Harness):
             until(lambda: (answer := self.client.read(machine)) and damage_check.is_complete(answer), WAIT_S,
                   f"{machine.name} serves its whole log")
         self.expect_no_probation()
-        answers = self.history.last_answers()
-        first = max(answers[machine.name].first for machine in members)
+        first = self.history.trimmed
         broken = list(damage_check.breaches(self.history, [machine.name for machine in members], first))
-        log = until(lambda: self.client.ask(members[0], "logs/log"), WAIT_S, "the log's size is known")
-        if log["first_offset"] > 0 and log["bytes"] < RETENTION // 2:
-            broken.append(f"only {log['bytes']} bytes are left, which is less than the retention keeps")
         if broken:
             raise AssertionError("\n".join(broken))
         return sum(offset >= first for offset, _ in self.history.acknowledged)
@@ -208,7 +234,7 @@ class Harness(harness.Harness):
         writers, tears = EARLY[number % len(EARLY)] if number < early else LATE[(number - early) % len(LATE)]
         absent = self.machines[number % len(self.machines)]
         present = [machine for machine in self.machines if machine is not absent]
-        self.black_out(writers, tears, present)
+        self.black_out(writers, tears)
         stores = {machine: last_store(machine) for machine in self.machines}
         torn = [machine for machine in self.machines if store_bytes.is_torn(stores[machine])]
         reused = all(store_bytes.is_reused(stores[machine]) for machine in present)
@@ -239,9 +265,6 @@ class Harness(harness.Harness):
     def go(self):
         try:
             self.start_members()
-            limits = json.dumps({"bytes": RETENTION, "seconds": 0})
-            until(lambda: self.client.ask(self.machines[0], "retention", "PUT", limits), WAIT_S,
-                  "the log has a retention")
             for number in itertools.takewhile(lambda _: not self.has_enough(), range(2 * self.options.rounds + 8)):
                 self.round(number)
             self.counts["events log_end_dropped"] = sum(said(machine)["log_end_dropped"] for machine in self.machines)
