@@ -39,11 +39,12 @@ ROLLING_SIZE = 500_000  # of a record; stores are reused only while writes are l
 # The ranges of record sizes, one for each writer.
 TINY = [(64, 200), (64, 200), (400, 700)]  # small enough for the near mark
 SMALL = [(64, 200), (600, 3000), (600, 3000), (2000, 20_000)]
-LARGE = [(64, 200), (5000, 30_000), (5000, 30_000), (30_000, 140_000)]  # these begin in a reused store
+MEDIUM = [(64, 200), (5000, 30_000), (5000, 30_000), (30_000, 140_000)]  # these begin in a reused store
+LARGE = [(64, 200), (200_000, 400_000), (200_000, 400_000), (300_000, 600_000)]  # after MEDIUM, just before a plain cut
 # Rounds, as (the writers, whether the last writes are torn). The first quarter of a run takes them from EARLY, while
 # stores are still zeroed. The lengths are no multiples of three, so each kind of round meets different absent members.
 EARLY = [(SMALL, True), (TINY, True), (SMALL, False), (SMALL, True)]
-LATE = [(LARGE, True), (SMALL, True), (LARGE, False), (LARGE, True), (TINY, True), (LARGE, True), (LARGE, False)]
+LATE = [(MEDIUM, True), (SMALL, True), (MEDIUM, False), (MEDIUM, True), (TINY, True), (MEDIUM, True), (MEDIUM, False)]
 APPENDS = 40  # that are acknowledged before a cut
 WAIT_S = 120
 
@@ -199,11 +200,14 @@ class Harness(harness.Harness):
         return all(map(has_room_in_reused_store, self.machines))
 
     def black_out(self, writers, tears):
-        if writers is LARGE:
+        if writers is MEDIUM:
             until(self.reuse_stores, WAIT_S, "the members reuse stores")
         with Load(self, writers) as load:
             until(lambda: len(load.acknowledged) >= APPENDS and len(set(load.acknowledged)) == len(writers), WAIT_S,
                   "all writers append")
+            if writers is MEDIUM and not tears:
+                load.writers, tries = LARGE, load.tries[-1]
+                until(lambda: load.tries[-1] > tries + 1, WAIT_S, "large records are on their way")
             if tears:
                 self.cut_power_within_writes(load)
             else:

@@ -124,6 +124,7 @@ class Removed(Spooling, MemberTest):
         """`rm -r` fails if a file appears or vanishes meanwhile. These are its steps, with time to notice each."""
         file = self.open("a", log="app")
         os.rmdir(self.mount + "/app")
+        os.mkdir(self.mount + "/app")
         file.write(b"one\n")
         self.await_gauge("clog_spool_held_bytes", 4)
         folder = os.path.dirname(queues(self.member.spool)[0])
@@ -141,8 +142,23 @@ class Removed(Spooling, MemberTest):
         self.assertEqual(self.send(), "")
         self.assertEqual(self.member.stop(), 0)
         self.assertEqual(sorted(os.listdir(folder)), rest)
+        self.assertTrue(os.readlink(folder + "/log").endswith(" 4"), "the command has found a forgotten folder")
         self.member.restart()
         until(lambda: not os.path.exists(folder), what="the next start removes the rest")
+
+    def test_the_marks_of_removed_lines_go_with_the_next_batch_of_a_log_that_exists(self):
+        file = self.open("a", log="app")
+        self.shell("echo yes > mnt/app/compact")
+        file.write(b"old\n")
+        file.close()
+        self.await_gauge("clog_spool_held_bytes", 4)
+        [marks] = glob.glob(self.member.spool + "/*/*.times")
+        os.unlink(queues(self.member.spool)[0])
+        self.await_gauge("clog_spool_held_bytes", 0)
+        self.shell("echo no > mnt/app/compact")
+        add(self.at("a", "app"), b"new\n")
+        self.await_stream(b"new\n", "app")
+        until(lambda: not os.path.exists(marks), what="the marks are removed")
 
     def test_mistakes_are_named(self):
         self.assertEqual(self.send(), "")
