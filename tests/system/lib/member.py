@@ -25,6 +25,7 @@ import atexit
 import contextlib
 import ctypes
 import errno
+import faulthandler
 import functools
 import glob
 import os
@@ -428,6 +429,7 @@ def main(real_segments=False, segment_mib=SMALL_SEGMENT_MIB):
         os.environ[SEGMENT_VARIABLE] = str(segment_mib)
     spare_allocations()
     signal.signal(signal.SIGTERM, lambda *_: sys.exit("ended from outside"))
+    faulthandler.register(signal.SIGTERM, all_threads=False, chain=True)  # shows where it hangs, also without the GIL
     for number in (signal.SIGHUP, signal.SIGINT, signal.SIGQUIT):
         if signal.getsignal(number) == signal.SIG_IGN:  # as under nohup; unlike that, a handler is not inherited
             signal.signal(number, lambda *_: None)

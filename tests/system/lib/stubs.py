@@ -58,6 +58,22 @@ class Redirected:
         return lambda path, **more: getattr(self.channel, kind)(path, **{**more, "request_serializer": self.serialize})
 
 
+class Bearer(grpc.UnaryUnaryClientInterceptor, grpc.UnaryStreamClientInterceptor, grpc.StreamUnaryClientInterceptor,
+             grpc.StreamStreamClientInterceptor):
+    """Adds a token's header to each call.
+
+    gRPC's call credentials send the same header, but can deadlock gRPC 1.51: one of its threads needs the GIL to free
+    them, while closing the last channel holds the GIL and waits for those threads."""
+
+    def __init__(self, token):
+        self.header = ("authorization", "Bearer " + token)
+
+    def intercept(self, proceed, details, sent):
+        return proceed(details._replace(metadata=[*(details.metadata or ()), self.header]), sent)
+
+    intercept_unary_unary = intercept_unary_stream = intercept_stream_unary = intercept_stream_stream = intercept
+
+
 class Client:
     """A channel to a member, and its calls."""
 
@@ -67,10 +83,9 @@ class Client:
                    ("grpc.enable_retries", 0), ("grpc.use_local_subchannel_pool", 1), *options]
         if tls:
             options += [("grpc.ssl_target_name_override", name)] if name else []
-            credentials = self.credentials(tls, token or bare)
+            self.channel = grpc.secure_channel(address, self.credentials(tls, token or bare), options)
             if token:
-                credentials = grpc.composite_channel_credentials(credentials, grpc.access_token_call_credentials(token))
-            self.channel = grpc.secure_channel(address, credentials, options)
+                self.channel = grpc.intercept_channel(self.channel, Bearer(token))
         else:
             self.channel = grpc.insecure_channel(address, options)
         channel = self.channel if LOG == "log" else Redirected(self.channel)
