@@ -3,7 +3,8 @@
 // 1. A temporary refusal is repeated, and so is a request that was never sent.
 // 2. An unknown outcome is repeated only as the request's `repeat` allows. From then on every failure is an unknown
 //    outcome, since the earlier try may still take effect.
-// 3. A wrong token or CA fails at once. Once the credentials have worked, they get time to be replaced.
+// 3. A wrong token or CA fails at once, unless the token was replaced during the try. Once the credentials have worked,
+//    they get time to be replaced.
 import {readFileSync} from 'node:fs';
 import http from 'node:http';
 import https from 'node:https';
@@ -168,6 +169,15 @@ export class Members {
     return token?.trim();
   }
 
+  /** @param {string | undefined} token */
+  isReplaced(token) {
+    try {
+      return this.readToken() !== token;
+    } catch {
+      return false;
+    }
+  }
+
   /** Lets later requests begin at the next member. @param {Member} member @param {ClogError} error */
   failed(member, error) {
     if (this.current === member) this.current = this.all[(this.all.indexOf(member) + 1) % this.all.length];
@@ -208,7 +218,7 @@ export class Members {
       }
       denied = error.status === 401 || error.code === 'NO_CREDENTIALS' ? denied ?? performance.now() : undefined;
       const again = denied === undefined ? this.isTemporary(error, request, tries)
-                                         : this.proven && !bound && performance.now() - denied < TOKEN_GRACE_MS;
+        : !bound && (this.isReplaced(token) || (this.proven && performance.now() - denied < TOKEN_GRACE_MS));
       if (again) this.failed(member, error);
       if (error instanceof UnknownOutcome) doubt ??= error;
       if (!again || (doubt && repeat === 'never')) break;

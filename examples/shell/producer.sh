@@ -10,8 +10,9 @@ trap 'rm -rf "$files"' EXIT
 
 die() { echo "$*" >&2; exit 1; }
 
-# deny MESSAGE: ends the program, but gives credentials that have worked some time to be replaced.
-patience=0
+# deny MESSAGE: ends the program. It tries once more, since the token may just have been replaced, and longer if it
+# has worked.
+patience=1
 deny() { echo "$*" >&2; [ $((patience -= 1)) -ge 0 ] || exit 1; }
 
 # append ID: sends $files/line to the members in turn. The id makes that safe, even if an earlier try was committed.

@@ -16,8 +16,9 @@ handle() {
 
 die() { echo "$*" >&2; exit 1; }
 
-# deny MESSAGE: ends the program, but gives credentials that have worked some time to be replaced.
-patience=0
+# deny MESSAGE: ends the program. It tries once more, since the token may just have been replaced, and longer if it
+# has worked.
+patience=1
 deny() { echo "$*" >&2; [ $((patience -= 1)) -ge 0 ] || exit 1; sleep 0.5; }
 
 # post SECONDS PATH [JSON]: one try. Sets $status and $taken, the receipt, and leaves the body in $files/reply.

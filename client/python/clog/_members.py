@@ -3,7 +3,8 @@
 1. A temporary refusal is repeated, and so is a request that was never sent.
 2. An unknown outcome is repeated only as the request's Repeat allows. From then on every failure is an unknown outcome,
    since the earlier try may still take effect.
-3. A wrong token or CA fails at once. Once the credentials have worked, they get time to be replaced.
+3. A wrong token or CA fails at once, unless the token was replaced during the try. Once the credentials have worked,
+   they get time to be replaced.
 """
 
 import contextlib
@@ -173,6 +174,12 @@ class Members:
             raise Refused("invalid token: expected a single word of ASCII", "NO_CREDENTIALS")
         return token
 
+    def is_replaced(self, token: str | None) -> bool:
+        try:
+            return self.read_token() != token
+        except Refused:
+            return False
+
     def failed(self, member: Member, error: Error) -> None:
         """Lets later requests begin at the next member."""
         if self.current is member:
@@ -210,7 +217,8 @@ class Members:
                 error = caught
             if error.status == 401 or error.name == "NO_CREDENTIALS":
                 denied = denied or time.monotonic()
-                again = self.proven and not bound and time.monotonic() - denied < TOKEN_GRACE_S
+                patient = self.proven and time.monotonic() - denied < TOKEN_GRACE_S
+                again = not bound and (patient or self.is_replaced(token))
             else:
                 again, denied = self.is_temporary(error, request, tries), None
             if again:

@@ -25,7 +25,7 @@ var (
 	config    = &tls.Config{RootCAs: x509.NewCertPool()}
 	client    = http.Client{Timeout: 15 * time.Second, Transport: &http.Transport{TLSClientConfig: config}}
 	firstWord = regexp.MustCompile(`^\x{feff}?([\w.:-]+)[ \t\r\n]`)
-	patience  = 0 // how many more tries a token or certificate may fail
+	patience  = 1 // how many more tries a token or certificate may fail
 )
 
 func must[T any](value T, err error) T {
@@ -35,7 +35,7 @@ func must[T any](value T, err error) T {
 	return value
 }
 
-// deny ends the program, but gives credentials that have worked some time to be replaced.
+// deny ends the program. It tries once more, since the token may just have been replaced, and longer if it has worked.
 func deny(err error) {
 	if patience--; patience < 0 {
 		log.Fatal(err)

@@ -26,7 +26,7 @@ var (
 	reader   = "/v1/logs/" + os.Getenv("CLOG_LOG") + "/readers/" + os.Getenv("CLOG_READER") + "/"
 	config   = &tls.Config{RootCAs: x509.NewCertPool()}
 	client   = http.Client{Transport: &http.Transport{TLSClientConfig: config}}
-	patience = 0 // how many more tries a token or certificate may fail
+	patience = 1 // how many more tries a token or certificate may fail
 )
 
 // handle is where your work goes. A job can come twice, so make it safe to repeat.
@@ -45,7 +45,7 @@ func must[T any](value T, err error) T {
 	return value
 }
 
-// deny ends the program, but gives credentials that have worked some time to be replaced.
+// deny ends the program. It tries once more, since the token may just have been replaced, and longer if it has worked.
 func deny(err error) {
 	if patience--; patience < 0 {
 		log.Fatal(err)

@@ -403,6 +403,27 @@ class OneMember(ExampleTest):
         for producer in producers:
             self.assertEqual(producer.expect_end().printed(), offsets(LINES))
 
+    def test_a_token_is_replaced_while_the_first_request_is_on_its_way(self):
+        def start(language, role):
+            def replace(request):
+                if fresh.exists():
+                    fresh.rename(token)
+                return request.forward()
+
+            token, fresh = Path(self.folder, f"{language}-{role}"), Path(self.folder, f"{language}-{role}.new")
+            token.write_text("clog_" + "A" * 43 + "\n")
+            fresh.write_text(Path(self.folder, role).read_text())
+            return Program(self, language, role, [self.relay(self.member, replace).url], CLOG_TOKEN_FILE=str(token))
+
+        def case(language):
+            producer = start(language, "producer").feed(LINES[:1], end=True)
+            self.assertEqual(producer.expect_end().printed(), offsets(LINES[:1]))
+            worker = start(language, "worker")
+            worker.wait_for(lambda: self.reader(language, "offset") == 1, "its job is done")
+            self.assertEqual(worker.stop().printed(), LINES[:1])
+
+        self.in_each_language(case)
+
     def test_mistakes_end_the_program_with_their_cause(self):
         Path(self.folder, "wrong").write_text("clog_" + "A" * 43 + "\n")
         self.cert("init", self.member.folder + "/other", "--cluster", "other")
