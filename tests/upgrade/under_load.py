@@ -175,7 +175,14 @@ class UnderLoad(Serving):
         for member in self.members:
             server = self.servers(8400, [member])
             self.assert_status(self.status_at(server))
-            self.assertEqual(self.run_program([program(OLD), "--server", server, "status"]).count(b" voter "), 3)
+            until(lambda: self.old_status_is_quiet(server), 60, "the spool has caught up")
+
+    def old_status_is_quiet(self, server):
+        """It may complain only of lines that wait in a spool, as they do just after an outage."""
+        printed = self.run_program([program(OLD), "--server", server, "status"], quiet=False)
+        self.assertEqual(printed.count(b" voter "), 3)
+        self.assertRegex(self.complaint, r"\A(clog: spool: .*\d+ bytes for '\w+' have waited .*\n)*\Z")
+        return not self.complaint
 
     def assert_nothing_lost_or_repeated(self):
         for source in self.sources.values():
