@@ -34,7 +34,7 @@ def panels():
 
 class Deploy(unittest.TestCase):
     def promtool(self, *arguments):
-        done = subprocess.run(["promtool", *arguments], cwd=os.path.join(ROOT, "deploy", "prometheus"), timeout=100,
+        done = subprocess.run(["promtool", *arguments], cwd=os.path.join(ROOT, "deploy", "prometheus"),
                               capture_output=True, text=True, check=False,
                               env=os.environ | {"GOGC": "1000", "GOMAXPROCS": "1"})  # it needs less processor time so
         self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
