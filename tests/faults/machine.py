@@ -195,7 +195,7 @@ class Machine:
         """True when the mount answers."""
         if self.process.poll() is not None:
             raise AssertionError(f"{self.name}: clogd ended by itself with status {self.process.returncode}")
-        return self.ask("status/term") is not None
+        return ask("cat", f"{self.mount}/status/term", seconds=stretched(ASK_S)) is not None
 
     def end_life(self):
         """From here on its mount may be gone."""

@@ -11,8 +11,10 @@ test('spool_check', python, args: ['-B', files('test_spool_check.py')], suite: '
 test('ids_check', python, args: ['-B', files('test_ids_check.py')], suite: 'faults')
 test('mixed_check', python, args: ['-B', files('test_mixed_check.py')], suite: 'faults')
 faults_run = ['-B', files('run.py'), meson.project_build_root(), '--trim']
+# Alone, since its clients keep two processors busy. The kernel shares those equally among the tests that run, whatever
+# their number of processes. With such a share a restart of all members can take longer than an id is remembered.
 test('faults', python, args: [faults_run, '--faults', 'kill_leader,divide,cut_all_power'], suite: ['faults', 'long'],
-  priority: 2, timeout: 400, depends: [clogd, clog, dump_log])
+  priority: 3, is_parallel: false, timeout: 400, depends: [clogd, clog, dump_log])
 test('faults_all', python, args: [faults_run, '--kafka'], suite: ['faults', 'slow'], priority: 2, timeout: 1200,
   depends: [clogd, clog, dump_log])
 mixed_run = ['-B', files('mixed.py'), meson.project_build_root()]
