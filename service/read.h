@@ -37,7 +37,8 @@ enum service_read_kind {
 	SERVICE_RANGE = 3,
 	SERVICE_POSITION = 4, /* as STAT, with record_position */
 	SERVICE_LOCATE = 5,   /* as POSITION, for the record that contains the byte at the position */
-	/* record.offset and record_position of the first record from time_ns on, or of the log's end */
+	/* record.offset and record_position of the first record from time_ns on, or of the log's end. If damage hides
+	 * which one that is, the status is -EIO. A member's record_position is then a lower bound. */
 	SERVICE_SEEK = 6,
 	/* Reads by key (keys.h). They also fail with -EMEDIUMTYPE (the log is not compacted) and -ENOBUFS (it has too
 	 * many keys), and with -EIO if any of its records is damaged. The first such read waits until the member has

@@ -1,6 +1,8 @@
 /* Finds a log's first record at or after a time, by binary search.
  *
- * If timestamps have jumped forward and back, or a record is unreadable, the result is too early, never too late. */
+ * If timestamps have jumped forward and back, the result is too early, never too late. An unreadable record may lie on
+ * either side of the time, so the search tries below it, and then above. It fails with -EIO unless it finds a readable
+ * record on both sides of the border: a guess would cut a period short. */
 #include "cluster/state.h"
 
 #include <errno.h>
@@ -9,8 +11,10 @@
 struct seek {
 	struct cluster *cluster;
 	struct service_read *asked, probe;
-	uint64_t low, position; /* all records below `low` are too old; `position` is where that record begins */
-	uint64_t high;
+	uint64_t low, high; /* the records that are still to be searched */
+	uint64_t position;  /* the end of the last record that is known to be too old */
+	uint64_t limit;     /* the first record that is known not to be; above `high` if that one is unreadable */
+	bool is_hidden;     /* the records just below `low` are unreadable, and may include the one that is sought */
 };
 
 static void take(struct seek *seek, int status)
@@ -19,7 +23,12 @@ static void take(struct seek *seek, int status)
 	if (status == 0 && probe->record.time_ns < seek->asked->time_ns) {
 		seek->low = probe->offset + 1;
 		seek->position = probe->record_position + probe->record.size + probe->record.newline;
-	} else if (status == 0 || status == -EIO) {
+		seek->is_hidden = false;
+	} else if (status == 0) {
+		seek->high = seek->limit = probe->offset;
+	} else if (status == -EIO && seek->is_hidden) {
+		seek->low = probe->offset + 1;
+	} else if (status == -EIO) {
 		seek->high = probe->offset;
 	} else if (status != -ESTALE) {
 		seek->asked->status = status;
@@ -42,9 +51,17 @@ static int go_on(struct seek *seek)
 		if (seek->low <= log.first_offset) {
 			seek->low = log.first_offset;
 			seek->position = log.stream_begin;
+			seek->is_hidden = false;
 		}
-		if (seek->low >= seek->high)
+		if (seek->low >= seek->high && seek->high < seek->limit) {
+			seek->is_hidden = seek->low == seek->high; /* or a trim has removed the unreadable record */
+			seek->low += seek->is_hidden;
+			seek->high = seek->limit;
+		}
+		if (seek->low >= seek->high) {
+			asked->status = seek->is_hidden ? -EIO : 0;
 			break;
+		}
 		seek->probe = (struct service_read){.kind = SERVICE_POSITION,
 		                                    .log = asked->log,
 		                                    .offset = seek->low + (seek->high - seek->low) / 2};
@@ -79,7 +96,8 @@ int seek_op(struct cluster *cluster, struct service_read *asked)
 	struct seek *seek = malloc(sizeof *seek);
 	if (seek == NULL)
 		return -ENOMEM;
-	*seek = (struct seek){cluster, asked, .low = log.first_offset, .position = log.stream_begin,
-	                      .high = log.next_offset};
+	const uint64_t high = asked->time_ns > 0 ? log.next_offset : log.first_offset; /* no record is older than 0 */
+	*seek = (struct seek){cluster, asked, .low = log.first_offset, .high = high, .position = log.stream_begin,
+	                      .limit = high};
 	return go_on(seek);
 }

@@ -99,7 +99,7 @@ static void take_read(struct cluster *cluster, int status)
 	if (!served_log(cluster, read->log, &log))
 		return;
 	if (read->kind == SERVICE_SEEK) {
-		excess->cut = MAX(excess->cut, status == 0 ? read->record_position : 0);
+		excess->cut = MAX(excess->cut, read->record_position);
 		return;
 	}
 	if (status != 0 && read->offset != log.first_offset)

@@ -117,7 +117,7 @@ int merge_handle(struct merge *merge, struct merge_source *source, int error)
 		               error == -EIDRM ? "was removed while it was being read" : "may no longer be read");
 		return report(merge, &cause);
 	}
-	if (error == -EIO)
+	if (error == -EIO && !source->seeks)
 		(void)snprintf(what, sizeof what, "cannot read record %" PRIu64 " of the log '%s'", source->lane.offset,
 		               source->name);
 	else
@@ -155,7 +155,9 @@ static int seek_together(struct merge *merge, struct merge_source **sources, siz
 	for (size_t i = 0; i < count; i++)
 		begin_seek(merge, sources[i], sources[i]->seek_ns, &questions[i]);
 	for (size_t i = 0; i < count; i++) {
-		const int rc = end_seek(merge, &questions[i], &sources[i]->sought);
+		int rc = end_seek(merge, &questions[i], &sources[i]->sought);
+		if (rc == -EIO && past_finds(merge, sources[i]))
+			rc = 0;
 		if (rc != 0 && status == CLOG_OK && !has_paused) {
 			status = merge_handle(merge, sources[i], rc);
 			has_paused = !sources[i]->is_over;

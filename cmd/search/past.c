@@ -306,6 +306,18 @@ static int seek_source(struct merge *merge, struct merge_source *source, bool wa
 	return CLOG_OK;
 }
 
+bool past_finds(const struct merge *merge, struct merge_source *source)
+{
+	struct playback *const playback = source->past.playback;
+	bool is_first;
+	if (playback == nullptr)
+		return false;
+	playback->sharers = merge->count;
+	const enum playback_result result = playback_seek(playback, source->seek_ns, UINT64_MAX, &source->sought,
+	                                                  &is_first);
+	return (result == PLAYBACK_FOUND || result == PLAYBACK_LATE) && (!is_first || source->sought == 0);
+}
+
 void past_warn_of_lives(struct merge *merge, const struct merge_source *source)
 {
 	if (known_first(merge, source) == 0)

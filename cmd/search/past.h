@@ -77,6 +77,8 @@ void past_detach(struct merge_source *source);
 
 /* Like merge_seek, but also finds times in the history. With `warns`, it says where a range may begin before that. */
 int past_seek(struct merge *merge, bool warns);
+/* For a seek whose answer damage hides in the cluster. Returns true if the history has it, and sets `sought`. */
+[[nodiscard]] bool past_finds(const struct merge *merge, struct merge_source *source);
 /* For a read from offset 0, which the cluster may well have: names the log's other lives, if it has any. */
 void past_warn_of_lives(struct merge *merge, const struct merge_source *source);
 /* As lane_peek and lane_load, for a source whose history is current. */

@@ -136,7 +136,7 @@ static int add_name(const char *name, void *arg)
 	return 0;
 }
 
-void many_rot(size_t at, const char *suffix, const char *text, size_t distance)
+void many_rot(size_t at, const char *suffix, const char *text, ptrdiff_t distance)
 {
 	struct memory_disk *memory = several_member(&several, at)->memory;
 	struct log_disk *disk = memory_disk_door(memory);
@@ -151,7 +151,7 @@ void many_rot(size_t at, const char *suffix, const char *text, size_t distance)
 		if (found == NULL)
 			continue;
 		const unsigned char flipped = found[distance] ^ 1;
-		memory_disk_poke(memory, path, (size_t)(found - file) + distance, &flipped, 1);
+		memory_disk_poke(memory, path, (size_t)(found - file + distance), &flipped, 1);
 		return;
 	}
 	fail_msg("\"%s\" is in no %s", text, suffix);

@@ -35,6 +35,6 @@ void many_expect_text(size_t at, uint32_t log, uint64_t offset, const char *text
 /* Asserts that all live records of a log are those of many_fill, by offset and in the stream. */
 void many_expect_filled(size_t at, uint32_t log);
 /* Flips a bit so many bytes after the first place where a text is in a file of the node's log with that suffix. */
-void many_rot(size_t at, const char *suffix, const char *text, size_t distance);
+void many_rot(size_t at, const char *suffix, const char *text, ptrdiff_t distance);
 
 #endif

@@ -468,6 +468,51 @@ static void a_time_is_found_in_segments_and_in_the_archive(void **state)
 	expect_seek(0, 10);
 }
 
+/* Damages the frame headers of the records that have a bit in `set`, or makes them whole again. */
+static void flip_records(unsigned set)
+{
+	char text[16];
+	for (unsigned k = 0; set >> k != 0; k++) {
+		snprintf(text, sizeof text, "record %u", k);
+		if (set >> k & 1)
+			many_rot(0, ".store", text, -48);
+	}
+}
+
+static void a_search_by_time_goes_around_damage_or_fails(void **state)
+{
+	enum { COUNT = 8 };
+	uint64_t times[COUNT + 1] = {[COUNT] = UINT64_MAX};
+	several_found(&several, 1);
+	for (unsigned k = 0; k < COUNT; k++) {
+		char text[16];
+		struct sent sent;
+		snprintf(text, sizeof text, "record %u.\n", k);
+		many_send_text(0, &sent, 0, text);
+		several_pass(&several, 200);
+		times[k] = many_log(0, 0).time_ns;
+	}
+	for (unsigned damaged = 0; damaged < 1U << COUNT; damaged++) {
+		const bool is_one_run = (damaged & (damaged + (damaged & -damaged))) == 0;
+		flip_records(damaged);
+		for (unsigned k = 0; k <= COUNT; k++) {
+			struct service_read read = {.kind = SERVICE_SEEK, .time_ns = times[k]};
+			const int status = many_read(0, &read);
+			const bool touches_border = (damaged << 1 >> k & 3) != 0;
+			if (touches_border || (status != 0 && !is_one_run)) {
+				assert_int_equal(status, -EIO);
+				assert_in_range(read.record_position, 0, 10 * k);
+			} else {
+				assert_int_equal(status, 0);
+				assert_int_equal(read.record.offset, k);
+				assert_int_equal(read.record_position, 10 * k);
+			}
+		}
+		expect_seek(0, 0);
+		flip_records(damaged);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -488,6 +533,7 @@ int main(void)
 		several_test(retention_keeps_what_a_reader_asks_for),
 		several_test(trims_stop_where_a_part_begins_if_that_is_asked_for),
 		several_test(a_time_is_found_in_segments_and_in_the_archive),
+		several_test(a_search_by_time_goes_around_damage_or_fails),
 	};
 	member_hush();
 	return cmocka_run_group_tests(tests, NULL, NULL);

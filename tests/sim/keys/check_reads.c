@@ -135,15 +135,13 @@ static bool is_found_by_time(const struct keys_read *asked, const struct check_l
 	if (found > log->next_offset || found < known_start(asked, log))
 		return false;
 	const bool unsorted = goes_back(log, known_start(asked, log), time_ns);
-	shares_judge(asked->node->sim, SHARE_SEEK, unsorted || excuses_unreadable(asked->node));
+	shares_judge(asked->node->sim, SHARE_SEEK, unsorted);
 	if (unsorted)
 		return true;
 	for (uint64_t at = log->era.start; at < found; at++)
 		if (log->records[at].time_ns >= time_ns && !keys_may_lack(asked->node->sim, log, at))
 			return false;
-	/* A search that meets a record which cannot be read ends too early (cluster/logs/seek.c). */
-	return found >= check_end_at(log, asked->since) || log->records[found].time_ns >= time_ns ||
-	       excuses_unreadable(asked->node);
+	return found >= check_end_at(log, asked->since) || log->records[found].time_ns >= time_ns;
 }
 
 /* ---- Answers ---- */

@@ -14,6 +14,7 @@ import search_path  # noqa: F401
 import member
 from clog_client import ADDRESS, ClientTest
 from cluster import ClusterTest, clog
+from compacted import TO_HEADER, rot
 from member import MemberTest, sanitized
 from wait import until
 
@@ -206,6 +207,20 @@ class Meanwhile(SearchTest):
                     file.write(b"L")
         self.assertEqual(self.clog("read", "--merge", "a", "0..", status=1), b"".join(lines[:2900]))
         self.assertIn("cannot read record 2900 of the log 'a'", self.complaint)
+
+    def test_damage_never_cuts_a_period_short(self):
+        self.create("a")
+        times = []  # after each record
+        for line in b"early\n", b"rotten\n", b"late\n":
+            self.put("a", line)
+            times.append(str(time.time_ns()))
+        rot(self.member.data, b"rotten\n", TO_HEADER)
+        for way in ("a",), ("--merge", "a"):
+            self.assertEqual(self.clog("read", *way, "--until", times[2], status=1), b"early\n")
+            self.assertIn("record 1", self.complaint)
+            self.assertEqual(self.clog("read", *way, "--until", times[1], status=1), b"")
+            self.assertRegex(self.complaint, "(time|cannot read the log 'a'): .* corrupt on this member")
+            self.assertEqual(self.clog("read", *way, "--since", times[2]), b"")
 
     def test_following_goes_on_with_quiet_new_and_removed_logs(self):
         self.create("web1", "web2", "web-quiet", "orders")

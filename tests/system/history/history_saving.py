@@ -13,6 +13,7 @@ import time
 import search_path  # noqa: F401
 import member
 from backup_gaps import GapTest, large
+from compacted import TO_HEADER, rot
 from history_case import DAY_NS, HistoryTest, WithHistory, decode, lines, pass_midnight, stamp
 from member import read, sanitized
 from searching import record
@@ -367,6 +368,23 @@ class Compressed(HistoryTest):
         self.assertEqual(self.say("read orders 0.. --history old"), lines(0, 20_000), "it fits the cluster's records")
         self.say("trim orders 20000")
         self.assert_same(self.say("read orders 0.. --json --history old"), expected, "the history")
+
+
+class HiddenTimes(HistoryTest):
+    def test_the_history_finds_a_time_that_damage_hides_in_the_cluster(self):
+        times = []  # before each ten lines
+        for first in range(0, 40, 10):
+            times.append(time.time_ns())
+            self.put(first, first + 10)
+        self.save("orders --now")
+        for first in 10, 20:
+            self.assertTrue(rot(self.member.data, lines(first, first + 1), TO_HEADER))
+        forms = {f"--since {times[2]}": lines(20, 40), f"--until {times[2]}": lines(0, 20)}
+        for form, expected in forms.items():
+            self.assertEqual(self.say(f"read orders {form} --history old"), expected)
+        self.shell("rm -r old/orders")
+        for form in forms:
+            self.say(f"read orders {form} --history old", status=1, warns="cannot read the log 'orders': .*corrupt.*")
 
 
 class Damage(WithHistory, GapTest):

@@ -8,6 +8,8 @@ import os
 import search_path  # noqa: F401
 from backup import BackupTest
 
+TO_HEADER = -48  # from the value of a frame's first record into the frame's header, which has the record's time
+
 
 def encoded(data):
     return None if data is None else base64.b64encode(data).decode()
@@ -17,14 +19,15 @@ def decoded(text):
     return None if text is None else base64.b64decode(text)
 
 
-def rot(folder, needle):
-    """Changes a byte of every copy of a text in a folder's stores and packs, and gives the number of copies."""
+def rot(folder, needle, distance=0):
+    """Changes a byte of every copy of a text in a folder's stores and packs, or the byte at this distance from it.
+    Gives the number of copies."""
     count = 0
     for path in glob.glob(folder + "/log/*.store") + glob.glob(folder + "/log/*.pack"):
         with open(path, "r+b") as file:
             data, position = file.read(), -1
             while (position := data.find(needle, position + 1)) >= 0:
-                os.pwrite(file.fileno(), bytes([data[position] ^ 1]), position)
+                os.pwrite(file.fileno(), bytes([data[position + distance] ^ 1]), position + distance)
                 count += 1
     return count
 

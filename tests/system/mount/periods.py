@@ -6,6 +6,7 @@ import time
 
 import search_path  # noqa: F401
 import member
+from compacted import TO_HEADER, rot
 from keeper import KeptMember
 from member import MemberTest, read
 from remote_mount import RemoteMount
@@ -94,6 +95,12 @@ class AtAMember(MemberTest):
             self.assertEqual(outcome(os.mkdir, self.log + "/since/x"), errno.EPERM)
             self.assertEqual(read(path), expected)
             self.assertRegex(self.errors(), "app/since: .*may be incomplete: .* before offset 2 were trimmed\n$")
+
+    def test_damage_never_cuts_a_period_short(self):
+        rot(self.member.data, LINES[2], TO_HEADER)
+        self.assertEqual(read(self.between(0, 1)), LINES[0])
+        self.assertEqual(outcome(read, self.between(0, 3)), errno.EIO)
+        self.assert_same(read(self.between(0, 4)), b"".join(LINES), "the stream, which needs no headers")
 
     def assert_open_file_outlasts(self, event):
         with open(self.between(1, 3), "rb", buffering=0) as file:
