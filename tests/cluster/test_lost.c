@@ -2,7 +2,7 @@
 #include "base/observe/metrics.h"
 #include "tests/cluster/harm.h"
 
-static void rot_record(bool many, const char *suffix, size_t distance)
+static void rot_record(bool many, const char *suffix, ptrdiff_t distance)
 {
 	struct sent sent;
 	harm_found(1, many);

@@ -242,7 +242,7 @@ static void the_watch_of_a_quiet_log_is_not_called(void **state)
 }
 
 /* Returns the status of an append after a bit has flipped in the last frame of its log. */
-static int append_after_damage(size_t distance, struct sent *sent)
+static int append_after_damage(ptrdiff_t distance, struct sent *sent)
 {
 	several_found(&several, 1);
 	const uint32_t orders = many_create(0, "orders");
