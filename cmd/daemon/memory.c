@@ -16,7 +16,7 @@
 #include <uv.h>
 
 #define LOOK_MS 5000u
-#define SPARE_SIZE (4 << 20)         /* bytes that may be kept for what comes */
+#define SPARE_SIZE (256 << 10)       /* bytes that may be kept for what comes */
 #define KEPT_BLOCK_SIZE (8 << 20)    /* bytes of the largest block that stays in the heap when it is freed */
 #define KEPT_SIZE (64 << 20)         /* free bytes at the heap's end that wait for the timer */
 #define TRIM_NS 20000000U            /* the least time between two trims while memory is short, */
